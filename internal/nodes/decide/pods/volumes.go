@@ -16,6 +16,8 @@ type Volume struct {
 	OneNode  bool                 // only one node can attach it at a time
 
 	IsDeleted bool // it waits for its finalizers
+	// IsAttached is set if the attacher of a CSI driver has left its finalizer. A share that nodes only mount has none.
+	IsAttached bool
 }
 
 // Volumes holds the volumes by their PersistentVolumeClaim. A claim that is not in it constrains nothing.
@@ -62,6 +64,7 @@ func (v Volumes) attachmentsOf(pod *corev1.Pod) []Volume {
 // VolumeFrom returns what the scheduler reads of a PersistentVolume. Its zone and region labels become part of the affinity.
 func VolumeFrom(pv *corev1.PersistentVolume) Volume {
 	v := Volume{Name: pv.Name, Driver: driverOf(pv), IsDeleted: pv.DeletionTimestamp != nil}
+	v.IsAttached = slices.ContainsFunc(pv.Finalizers, func(f string) bool { return strings.HasPrefix(f, "external-attacher/") })
 	modes := pv.Spec.AccessModes
 	v.OneNode = slices.Contains(modes, corev1.ReadWriteOnce) && !slices.Contains(modes, corev1.ReadWriteMany) && !slices.Contains(modes, corev1.ReadOnlyMany)
 	if pv.Spec.NodeAffinity != nil {

@@ -14,18 +14,18 @@ import (
 
 // This file finds the pending pods that no other node can take, however many Karpenter launches.
 
-// pinned returns a pod whose selector, node affinity or local volume allows only this node.
+// pinned returns the newest pod whose selector, node affinity or local volume allows only this node.
 func (d Drain) pinned(overdue []*corev1.Pod) List {
 	volumes := d.places().VolumesFor(overdue)
 	own, next := d.Node.Object(), replacementOf(d.Node).Object()
-	for _, pod := range overdue {
+	for _, pod := range slices.Backward(overdue) {
 		suits := pods.SuitsAny([]*corev1.Pod{pod}, volumes)
 		if !suits(own) || suits(next) {
 			continue
 		}
 		isAlternative := func(n view.Node) bool { return !n.IsDrained && suits(n.Object()) }
 		if !slices.ContainsFunc(d.Cluster.ClusterNodes(), isAlternative) {
-			return List{{Why: fmt.Sprintf("pod %s can run only on this node", pods.KeyOf(pod))}}
+			return List{{Why: fmt.Sprintf("pod %s can run only on this node", pods.KeyOf(pod)), Since: pods.UnschedulableSince(pod)}}
 		}
 	}
 	return nil

@@ -13,8 +13,7 @@ import (
 
 // A volume for one node stays attached until the last pod that mounts it has left. So a Job keeps it from each pod that starts elsewhere.
 
-// forVolumes returns the pods that need a volume of this node. If it is known that the pod of a workload cannot start without that volume, the
-// workload loses no two minutes (N-507).
+// forVolumes returns the pods that need a volume of this node.
 func (d Drain) forVolumes(now time.Time) List {
 	all := d.SharingVolumes()
 	for _, holder := range d.pods() {
@@ -23,17 +22,24 @@ func (d Drain) forVolumes(now time.Time) List {
 				if pod.Spec.NodeName == d.Node.Name || !pods.OccupiesNode(pod) || !slices.Contains(pods.ClaimsOf(pod), claim) {
 					continue
 				}
-				volume, isKnown := d.places().VolumesFor([]*corev1.Pod{pod})[claim]
-				if isKnown && !volume.OneNode {
-					continue
-				}
-				if (isKnown && !pods.CanEnd(pod)) || now.Sub(pod.CreationTimestamp.Time) >= Patience {
+				if d.hasWaitedFor(claim, pod, now) {
 					all = append(all, Waiter{Why: fmt.Sprintf("pod %s waits for the volume %s", pods.KeyOf(pod), claim.Name), Needs: []*corev1.Pod{holder}})
 				}
 			}
 		}
 	}
 	return all
+}
+
+// hasWaitedFor reports whether the patience of a pod that has not started is over. If it is known that the pod of a workload cannot start without
+// the volume, the workload loses no two minutes (N-507).
+func (d Drain) hasWaitedFor(claim types.NamespacedName, pod *corev1.Pod, now time.Time) bool {
+	volume, isKnown := d.places().VolumesFor([]*corev1.Pod{pod})[claim]
+	if isKnown && !volume.OneNode {
+		// The modes are only a promise, which a disk may not keep. A share needs no attachment, so its pod only pulls slowly.
+		return volume.IsAttached && pod.Status.StartTime != nil && now.Sub(pod.Status.StartTime.Time) >= Patience
+	}
+	return (isKnown && !pods.CanEnd(pod)) || now.Sub(pod.CreationTimestamp.Time) >= Patience
 }
 
 // SharingVolumes returns the pods of workloads that are still on the node, and whose successors would wait for a volume that a Job mounts.
@@ -55,16 +61,11 @@ func (d Drain) SharingVolumes() (all List) {
 	return all
 }
 
-// heldClaimsOf returns the claims that a pod keeps on its node during a wait for Jobs. An ephemeral volume serves no other pod.
-func heldClaimsOf(pod *corev1.Pod) (claims []types.NamespacedName) {
+// heldClaimsOf returns the claims that a pod keeps on its node during a wait for Jobs. Other pods can also mount that of an ephemeral volume.
+func heldClaimsOf(pod *corev1.Pod) []types.NamespacedName {
 	leavesAtOnce := !pods.CanEnd(pod) && pods.RoundOf(pod) == pods.OrdinaryPods
 	if leavesAtOnce || pods.HasFinished(pod) {
 		return nil
 	}
-	for _, v := range pod.Spec.Volumes {
-		if v.PersistentVolumeClaim != nil {
-			claims = append(claims, types.NamespacedName{Namespace: pod.Namespace, Name: v.PersistentVolumeClaim.ClaimName})
-		}
-	}
-	return claims
+	return pods.ClaimsOf(pod)
 }

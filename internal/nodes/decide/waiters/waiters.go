@@ -40,6 +40,8 @@ type Waiter struct {
 	Needs []*corev1.Pod
 	// IsStillOnNode is set if the pod has not left yet, so that only its successor would wait.
 	IsStillOnNode bool
+	// Since is when a pod that names the node has first been refused. A Job that has begun later shows that no drain was the cause.
+	Since time.Time
 }
 
 // List has the waiters whose patience is over.
@@ -50,7 +52,8 @@ func (all List) Against(job *corev1.Pod) (Waiter, bool) {
 	// Karpenter evicts the pods of a later round only when the Job is gone.
 	staysWithJob := func(needed *corev1.Pod) bool { return needed == job || pods.RoundOf(needed) > pods.RoundOf(job) }
 	for _, w := range all {
-		if len(w.Needs) == 0 || slices.ContainsFunc(w.Needs, staysWithJob) {
+		beganLater := !w.Since.IsZero() && job.Status.StartTime != nil && job.Status.StartTime.After(w.Since)
+		if !beganLater && (len(w.Needs) == 0 || slices.ContainsFunc(w.Needs, staysWithJob)) {
 			return w, true
 		}
 	}

@@ -142,6 +142,19 @@ func TestWhichJobsYield(t *testing.T) {
 	onDisk := corev1.NodeSelectorRequirement{Key: "disks.example.com/node", Operator: corev1.NodeSelectorOpIn, Values: []string{"old"}}
 	local := &pods.Volume{Affinity: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{onDisk}}}}}
 	forOne, forMany, step := &pods.Volume{OneNode: true}, &pods.Volume{}, ownedBy("Job")
+	disk := &pods.Volume{IsAttached: true}
+	jobBeganLater := func(s *scene) { s.others[1].Status.StartTime = &metav1.Time{Time: noon.Add(-20 * time.Minute)} }
+	boundFor := func(d time.Duration) change {
+		return func(s *scene) {
+			s.pod.Spec.NodeName, s.pod.Status = "new", corev1.PodStatus{StartTime: &metav1.Time{Time: noon.Add(-d)}}
+		}
+	}
+	// A runner of Actions Runner Controller lends its ephemeral volume to the pods of its workflow.
+	borrowsVolume := func(s *scene) {
+		s.others[0].Spec.Volumes = []corev1.Volume{{Name: "work", VolumeSource: corev1.VolumeSource{Ephemeral: &corev1.EphemeralVolumeSource{}}}}
+		mountData(s.pod)
+		s.pod.Spec.Volumes[0].PersistentVolumeClaim.ClaimName = "backup-work"
+	}
 	for name, c := range map[string]struct {
 		changes []change
 		want    []string
@@ -158,6 +171,7 @@ func TestWhichJobsYield(t *testing.T) {
 
 		"a Job waits for any node":         {[]change{step}, nil},
 		"a pod names the node":             {[]change{step, selects(corev1.LabelHostname, "old")}, both},
+		"since before a Job began":         {[]change{step, selects(corev1.LabelHostname, "old"), pendingFor(time.Hour), jobBeganLater}, backup},
 		"that of a DaemonSet does":         {[]change{ownedBy("DaemonSet"), selects(corev1.LabelHostname, "old")}, nil},
 		"a pod names another node":         {[]change{step, selects(corev1.LabelHostname, "new")}, nil},
 		"a pod has a local volume":         {[]change{step, needsData(local)}, both},
@@ -170,6 +184,10 @@ func TestWhichJobsYield(t *testing.T) {
 		"a database shares the volume":     {[]change{on("old"), needsData(forOne)}, backup},
 		"it has just moved":                {[]change{pendingFor(0), on("new"), needsData(forOne)}, backup},
 		"many nodes can attach the volume": {[]change{on("new"), needsData(forMany)}, nil},
+		"a disk only says so":              {[]change{boundFor(Patience), needsData(disk)}, backup},
+		"and the pod has just got a node":  {[]change{boundFor(time.Minute), needsData(disk)}, nil},
+		"a share leaves only a slow pull":  {[]change{boundFor(time.Hour), needsData(forMany)}, nil},
+		"a step needs an ephemeral volume": {[]change{step, on("new"), borrowsVolume}, backup},
 		"the volume is unread at first":    {[]change{pendingFor(time.Minute), on("new"), needsData(nil)}, nil},
 		"and after two minutes":            {[]change{on("new"), needsData(nil)}, backup},
 		"the pod has got to its image":     {[]change{on("new"), needsData(nil), failsToPull}, nil},
