@@ -39,8 +39,8 @@ type Reading struct {
 	// mayHandOver is set if the controller has the right to hand over pods.
 	mayHandOver bool
 
-	templates    map[string][]template // by namespace
-	operatorRuns *databases.Sign       // nil until the pods of CloudNativePG are read
+	templates map[string][]template    // by namespace
+	operator  *databases.OperatorState // nil until the pods of CloudNativePG are read
 
 	budgets *budgetIndex
 	nodes   map[string]rotation.Node // those that the decisions began with, by name

@@ -28,8 +28,9 @@ type postgresCluster struct {
 		} `json:"nodeMaintenanceWindow"`
 	} `json:"spec"`
 	Status struct {
-		Phase      string             `json:"phase"`
-		Conditions []metav1.Condition `json:"conditions"`
+		Phase       string             `json:"phase"`
+		Conditions  []metav1.Condition `json:"conditions"`
+		ResizingPVC []string           `json:"resizingPVC"`
 	} `json:"status"`
 }
 
@@ -57,6 +58,7 @@ func (r *Observer) getCluster(ctx context.Context, w pods.Workload) (databases.O
 		Phase:           c.Status.Phase,
 		IsPaused:        o.GetAnnotations()[databases.PauseAnnotation] == "disabled",
 		IsInMaintenance: c.Spec.Maintenance.InProgress,
+		ResizedClaims:   c.Status.ResizingPVC,
 	}
 	if ready := meta.FindStatusCondition(c.Status.Conditions, "Ready"); ready != nil {
 		owner.Cluster.Ready = databases.Sign{Holds: ready.Status == metav1.ConditionTrue, LackingSince: ready.LastTransitionTime.Time}
@@ -64,31 +66,31 @@ func (r *Observer) getCluster(ctx context.Context, w pods.Workload) (databases.O
 	return owner, nil
 }
 
-// readCluster looks for the operator only if the question is about a budget, because that takes a list of the pods of all namespaces.
+// readCluster returns a Cluster with the state of its operator.
 func (r *Reading) readCluster(ctx context.Context, key view.OwnerUnder) (databases.Owner, error) {
 	owner, err := r.getCluster(ctx, key.Workload)
-	if err != nil || owner.Name == "" || key.Budget == "" {
+	if err != nil || owner.Name == "" {
 		return owner, r.withoutRight(err, "how many instances a database has, because the Clusters of CloudNativePG may not be read")
 	}
-	owner.Cluster.OperatorRuns, err = r.readOperator(ctx)
+	owner.Cluster.Operator, err = r.readOperator(ctx)
 	return owner, err
 }
 
-func (r *Reading) readOperator(ctx context.Context) (databases.Sign, error) {
-	if r.operatorRuns != nil {
-		return *r.operatorRuns, nil
+func (r *Reading) readOperator(ctx context.Context) (databases.OperatorState, error) {
+	if r.operator != nil {
+		return *r.operator, nil
 	}
-	var found []workload.Pod
+	found := map[string][]workload.Pod{}
 	err := r.podSource().EachPod(ctx, "", databases.OperatorLabels.AsSelector(), func(pod *corev1.Pod) {
 		if !pods.CanEnd(pod) && !pods.HasFinished(pod) {
-			found = append(found, workload.PodFrom(pod))
+			found[pod.Namespace] = append(found[pod.Namespace], workload.PodFrom(pod))
 		}
 	})
 	if err != nil {
-		return databases.Sign{}, fmt.Errorf("list the pods of CloudNativePG: %w", err)
+		return databases.OperatorState{}, fmt.Errorf("list the pods of CloudNativePG: %w", err)
 	}
-	runs := databases.OperatorRuns(found, r.now)
-	runs.Holds = runs.Holds || (r.FromFiles && len(found) == 0)
-	r.operatorRuns = &runs
-	return runs, nil
+	state := databases.OperatorStateOf(found, r.now)
+	state.Runs.Holds = state.Runs.Holds || (r.FromFiles && len(found) == 0)
+	r.operator = &state
+	return state, nil
 }

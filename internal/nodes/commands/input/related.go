@@ -34,6 +34,7 @@ type relatedObject struct {
 type relatedStatus struct {
 	LastScheduleTime   *metav1.Time `json:"lastScheduleTime,omitempty"`
 	LastSuccessfulTime *metav1.Time `json:"lastSuccessfulTime,omitempty"`
+	ResizingPVC        []string     `json:"resizingPVC,omitempty"`
 
 	// These have another type in each kind.
 	Phase      json.RawMessage `json:"phase,omitempty"`

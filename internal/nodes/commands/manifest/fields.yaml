@@ -137,7 +137,7 @@ ReplicationController: *operated
 Cluster:
   metadata: {name, namespace, creationTimestamp, deletionTimestamp, annotations: {noderotation.io/, cnpg.io/reconciliationLoop}}
   spec: {instances, enablePDB, stopDelay, resources, affinity: {nodeSelector, nodeAffinity, tolerations}, nodeMaintenanceWindow: {inProgress, reusePVC}, inheritedMetadata: *podMetadata}
-  status: {phase, conditions: {type, status, lastTransitionTime}}
+  status: {phase, resizingPVC, conditions: {type, status, lastTransitionTime}}
 postgresql: *operated
 PostgresCluster: *operated
 Kafka:

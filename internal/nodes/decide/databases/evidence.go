@@ -3,6 +3,8 @@ package databases
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -27,11 +29,48 @@ type ClusterState struct {
 	// Ready is its condition of that name. The operator clears it whenever it stops before it would create pods.
 	Ready Sign
 	Phase string
-	// OperatorRuns holds while the operator has a ready pod. Without one, Ready keeps its last value.
-	OperatorRuns Sign
+	// Operator says whether the operator has a ready pod. Without one, Ready keeps its last value.
+	Operator OperatorState
 
-	// The operator leaves Ready as it is in these two states, so it does not speak for them.
+	// The operator leaves Ready as it is in these states, so it does not speak for them.
 	IsPaused, IsInMaintenance bool
+	ResizedClaims             []string
+}
+
+// OperatorState is what the pods of an operator show.
+type OperatorState struct {
+	Runs Sign
+	// DownIn is a namespace that has pods of the operator, but no ready one.
+	DownIn string
+}
+
+// OperatorStateOf takes the pods by their namespace. Nothing shows which installation looks after a Cluster, so each has to run.
+func OperatorStateOf(installations map[string][]workload.Pod, now time.Time) OperatorState {
+	state := OperatorState{Runs: Sign{Holds: len(installations) > 0}}
+	for _, namespace := range slices.Sorted(maps.Keys(installations)) {
+		var runs Sign
+		for _, p := range installations[namespace] {
+			runs.Holds = runs.Holds || p.Ready
+			if p.IsOnItsWay(now) {
+				runs.LackingSince = times.LaterOf(runs.LackingSince, p.Since)
+			}
+		}
+		if !runs.Holds && (state.Runs.Holds || !runs.passes(now)) {
+			state = OperatorState{Runs: runs, DownIn: namespace}
+		}
+	}
+	return state
+}
+
+// IsDown reports whether the operator has had no ready pod for more than a moment.
+func (o OperatorState) IsDown(now time.Time) bool { return !o.Runs.Holds && !o.Runs.passes(now) }
+
+// WhyDown returns in words that the operator has no ready pod.
+func (o OperatorState) WhyDown() string {
+	if o.DownIn != "" {
+		return "CloudNativePG has no ready pod in the namespace " + o.DownIn
+	}
+	return "CloudNativePG has no ready pod with the label " + OperatorLabels.String()
 }
 
 // Sign is a fact that has to hold.
@@ -48,21 +87,10 @@ func (s Sign) passes(now time.Time) bool {
 
 // Settled returns the owner as it is when its passing states are over.
 func (o Owner) Settled(now time.Time) Owner {
-	for _, sign := range []*Sign{&o.Cluster.Ready, &o.Cluster.OperatorRuns} {
+	for _, sign := range []*Sign{&o.Cluster.Ready, &o.Cluster.Operator.Runs} {
 		sign.Holds = sign.Holds || sign.passes(now)
 	}
 	return o
-}
-
-// OperatorRuns returns what the pods of an operator show.
-func OperatorRuns(all []workload.Pod, now time.Time) (runs Sign) {
-	for _, p := range all {
-		runs.Holds = runs.Holds || p.Ready
-		if p.IsOnItsWay(now) {
-			runs.LackingSince = times.LaterOf(runs.LackingSince, p.Since)
-		}
-	}
-	return runs
 }
 
 // Delay returns why the pod may not be deleted now, or the zero value. It prefers a cause that does not pass in a moment.
@@ -86,6 +114,8 @@ func (e Evidence) dataFollows() workload.Delay {
 		return d
 	case pods.ClaimIsNotBound:
 		return e.lacks(false, "its PersistentVolumeClaim "+name+" is not bound to a volume", "save its data, and give the workload a claim that is bound")
+	case pods.VolumeIsDeleted:
+		return e.lacks(false, "the PersistentVolume of its claim "+name+" is being deleted", "save its data, and give the workload another claim")
 	}
 	deleted := workload.ObstacleInClaims(e.Pod, e.Claims)
 	return e.lacks(false, deleted.Why(), deleted.Remedy())
@@ -100,8 +130,10 @@ func (e Evidence) operatorWorks(now time.Time) workload.Delay {
 		return e.lacks(false, name+" has "+PauseAnnotation+": disabled, so its operator would create no new pod", "remove that annotation")
 	case c.IsInMaintenance:
 		return e.lacks(false, name+" has a nodeMaintenanceWindow in progress, in which its operator may delete the volume", "end that maintenance")
-	case !c.OperatorRuns.Holds:
-		return e.lacks(c.OperatorRuns.passes(now), "CloudNativePG has no ready pod with the label "+OperatorLabels.String()+", so nobody would create a new pod", "repair the operator")
+	case len(c.ResizedClaims) > 0:
+		return e.lacks(false, name+" resizes "+c.ResizedClaims[0]+", and its operator may create no pod for that claim meanwhile", "let the resize end")
+	case !c.Operator.Runs.Holds:
+		return e.lacks(!c.Operator.IsDown(now), c.Operator.WhyDown()+", so nobody would create a new pod", "repair the operator")
 	case !c.Ready.Holds:
 		return e.lacks(c.Ready.passes(now), fmt.Sprintf("%s is not Ready (%s), so its operator may create no new pod", name, cmp.Or(c.Phase, "it has no phase")), "repair the Cluster")
 	}

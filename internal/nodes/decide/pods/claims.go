@@ -27,8 +27,10 @@ const (
 	ClaimIsBound ClaimState = iota
 	ClaimIsUnread
 	ClaimIsNotBound
-	// VolumeIsDeleted is for a volume that keeps its data, but that no other node can attach.
+	// VolumeIsDeleted is for a volume that exists only as long as its claim.
 	VolumeIsDeleted
+	// VolumeIsStuck is for such a volume with an attacher, which refuses to attach it to another node.
+	VolumeIsStuck
 	// ClaimIsDeleted is for a claim that exists only as long as a pod uses it.
 	ClaimIsDeleted
 )
@@ -53,6 +55,8 @@ func (c Claims) stateOf(key types.NamespacedName) ClaimState {
 	switch {
 	case claim.IsDeleted:
 		return ClaimIsDeleted
+	case volume.IsDeleted && volume.IsAttached:
+		return VolumeIsStuck
 	case volume.IsDeleted:
 		return VolumeIsDeleted
 	case c.IsUnread:

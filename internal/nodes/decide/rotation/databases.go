@@ -146,8 +146,13 @@ func (s *Snapshot) awaitsStandby(pod *corev1.Pod, now time.Time) bool {
 }
 
 func (s *Snapshot) presentHindranceTo(primary *corev1.Pod, now time.Time) databases.Hindrance {
-	if databases.CloudNativePG.Runs(primary) && s.clusterOf(primary).Cluster.IsPaused {
-		return databases.Hindrance{Why: "its operator ignores it while it has " + databases.PauseAnnotation + ": disabled"}
+	if databases.CloudNativePG.Runs(primary) {
+		switch o := s.clusterOf(primary); {
+		case o.Cluster.IsPaused:
+			return databases.Hindrance{Why: "its operator ignores it while it has " + databases.PauseAnnotation + ": disabled"}
+		case o.Name != "" && o.Cluster.Operator.IsDown(now):
+			return databases.Hindrance{Why: o.Cluster.Operator.WhyDown()}
+		}
 	}
 	return databases.HindranceTo(primary, s.InstancesOf(primary), func(node string) bool { return s.Nodes[node].Unschedulable }, now)
 }

@@ -64,7 +64,7 @@ var obstacleWords = map[ObstacleCode]struct{ why, remedy string }{
 	HandOverRefused:    {"its hand-over is refused", "see docs/nodes/admission.md#single-replicas"},
 	PodRefused:         {"admission refuses its successor, so it would not come back", "repair the workload or the webhook, or exempt the account tasuki-controller if the rule is about who creates pods (docs/nodes/admission.md#successors)"},
 	QuotaOverdrawn:     {"a ResourceQuota has no room for its successor even when it is gone", "raise the quota to what it and the other pods need"},
-	ClaimIsDeleted:     {"its PersistentVolumeClaim is being deleted, so any restart can erase its data", "set the persistentVolumeReclaimPolicy of its volume to Retain, save its data, and give the workload another claim"},
+	ClaimIsDeleted:     {"its PersistentVolumeClaim is being deleted, so any restart can erase its data", "set the persistentVolumeReclaimPolicy of its volume to Retain, save its data, and give the workload another claim; or delete the pod if its data may go"},
 	VolumeIsDeleted:    {"the PersistentVolume of its claim is being deleted, so no other node could attach that", "save its data, and give the workload another claim"},
 	UpdateFails:        {"its successor would get a revision that has not started", "if the update of the StatefulSet hangs, repair or undo it"},
 	EarlierMemberFails: {"its StatefulSet would not create it again while an earlier member is not ready", "repair that member"},

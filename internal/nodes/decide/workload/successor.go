@@ -51,7 +51,7 @@ func ObstacleInClaims(pod *corev1.Pod, claims pods.Claims) Obstacle {
 	case pod.DeletionTimestamp != nil, pods.CanEnd(pod), !pods.OccupiesNode(pod):
 	case state == pods.ClaimIsDeleted:
 		return Obstacle{ClaimIsDeleted, name}
-	case state == pods.VolumeIsDeleted:
+	case state == pods.VolumeIsStuck:
 		return Obstacle{VolumeIsDeleted, name}
 	}
 	return Obstacle{}
