@@ -198,6 +198,8 @@ func (p pool) react(t *testing.T, ofAllPools objects, withheld reaction) objects
 			p.servePlaceholder(t, all, o, withheld)
 		case kind == "Pod" && strings.HasSuffix(name, "-job"):
 			if withheld != endJob && withheld != finishAwaitedJob {
+				// A pod that is deleted while it runs has lost its work, and the history would say so.
+				must(t, client.IgnoreNotFound(p.api.Status().Patch(t.Context(), o.DeepCopy(), mergePatch(`{"status":{"phase":"Succeeded"}}`))))
 				p.remove(t, o)
 			}
 		case kind == "PodDisruptionBudget" && withheld != openBudget:
@@ -213,7 +215,7 @@ func (p pool) react(t *testing.T, ofAllPools objects, withheld reaction) objects
 			must(t, p.api.Patch(t.Context(), o, mergePatch(`{"metadata":{"annotations":{%q:null}}}`, hook)))
 		case kind == "Deployment" && o.GetGeneration() > 1 && withheld != rollOutDeployment:
 			p.movePods(t, all, name, true)
-		case kind == "NodeClaim" && o.GetDeletionTimestamp() != nil && withheld == finishAwaitedJob:
+		case kind == "NodeClaim" && o.GetDeletionTimestamp() != nil && all.find("Pod", name+"-job") != nil: // the drain waits for it
 			p.movePods(t, all, name, false)
 		case kind == "NodeClaim" && o.GetDeletionTimestamp() != nil && withheld != drainNode:
 			// The pods are read again, because the last one may have left since the list.
