@@ -269,6 +269,19 @@ func newTimeShift(t *testing.T, dir string) timeShift {
 	}
 }
 
+// checkPaceRests returns an error until each paced drain waits for a successor. In the middle of a step, the next controller would rightly evict a pod.
+func (p pool) checkPaceRests(all objects) error {
+	for _, node := range p.oldNodes() {
+		isSuccessor := func(o *object) bool {
+			return o.GetKind() == "Pod" && deploymentOf(o) == node && textAt(o, "status", "phase") == "Pending"
+		}
+		if p.isPaced() && all.find("NodeClaim", node) != nil && !slices.ContainsFunc(all, isSuccessor) {
+			return fmt.Errorf("the paced drain of %s waits for no pod yet", node)
+		}
+	}
+	return nil
+}
+
 func recordRotations(t *testing.T, release version, fixtures string) {
 	c := sharedCluster(t)
 	c.install(t, release)
@@ -282,13 +295,14 @@ func recordRotations(t *testing.T, release version, fixtures string) {
 		}
 	}
 	c.startController(t, release)
-	// The rollback comes last, after its readyTimeout. The other pools have come to rest by then.
 	eventually(t, func() (err error) {
 		all := c.readPools(t, client.HasLabels{"pool"})
 		for _, p := range pools {
-			if !slices.ContainsFunc(p.react(t, all, p.withheld), func(o *object) bool { return annotation(o, p.reachedBy) != "" }) {
+			own := p.react(t, all, p.withheld)
+			if !slices.ContainsFunc(own, func(o *object) bool { return annotation(o, p.reachedBy) != "" }) {
 				err = errors.Join(err, fmt.Errorf("no object of %s has the annotation %s", p.name, p.reachedBy))
 			}
+			err = errors.Join(err, p.checkPaceRests(own))
 		}
 		return err
 	})
