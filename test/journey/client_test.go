@@ -13,10 +13,8 @@ import (
 var httpClient = &http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
 // ask sends a request on a new connection, and returns the answer.
-func ask(url string) (string, error) { return askWith(httpClient, url) }
-
-func askWith(c *http.Client, url string) (string, error) {
-	response, err := c.Get(url)
+func ask(url string) (string, error) {
+	response, err := httpClient.Get(url)
 	if err != nil {
 		return "", err
 	}

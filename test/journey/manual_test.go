@@ -1,10 +1,10 @@
 package journey
 
 import (
-	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/tasuki-io/tasuki/test/internal/manual"
 )
 
 // The pages that the user reads.
@@ -14,35 +14,20 @@ const (
 	gatewayPage = "docs/addresses/gateway.md"
 )
 
-var (
-	codeBlock   = regexp.MustCompile(`(?m)(^    .*\n)+`)
-	indentation = regexp.MustCompile(`(?m)^    `)
-)
-
 // block returns the first block of code on a page that contains a text.
 func (u user) block(page, text string) string {
 	u.Helper()
-	content, err := os.ReadFile(filepath.Join(u.source, page))
+	block, err := manual.Block(filepath.Join(u.source, page), text)
 	u.must(err)
-	for _, block := range codeBlock.FindAllString(string(content), -1) {
-		if strings.Contains(block, text) {
-			return indentation.ReplaceAllString(block, "")
-		}
-	}
-	u.Fatalf("%s has no block of code with %q", page, text)
-	return ""
+	return block
 }
 
 // command returns the first command on a page that contains a text, without its comment.
-func (u user) command(page, text string) (command string) {
+func (u user) command(page, text string) string {
 	u.Helper()
-	for line := range strings.Lines(strings.ReplaceAll(u.block(page, text), "\\\n", "")) {
-		if strings.Contains(line, text) {
-			command, _, _ = strings.Cut(line, " # ")
-			break
-		}
-	}
-	return strings.TrimSpace(command)
+	command, err := manual.Command(filepath.Join(u.source, page), text)
+	u.must(err)
+	return command
 }
 
 // replace fills in what a page leaves to its reader.

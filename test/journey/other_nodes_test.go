@@ -69,7 +69,7 @@ func (u user) addWorkers(names ...string) {
 
 // provideExample copies a file of the examples to the user's folder. A lab cannot pull the image, so a server of its own takes that place.
 func (u user) provideExample(file, image string) {
-	u.must(u.lab.PushImage(u.Context(), lab.Image{Repository: "shop", Programs: []string{"httpd"}, Entrypoint: strings.Fields("httpd -f -p 8080 -h /www")}))
+	u.must(u.lab.PushImage(u.Context(), lab.Nginx("shop")))
 	text, err := os.ReadFile(filepath.Join(u.source, "examples", file))
 	u.must(err)
 	u.must(os.Mkdir(filepath.Join(u.dir, "examples"), 0o755))
@@ -84,4 +84,13 @@ func (u user) drainShop() traffic {
 	seen := stopClient()
 	u.Log(seen)
 	return seen
+}
+
+func (u user) waitForGentleDrains() {
+	u.waitForController()
+	u.waitUntil("status says that gentle drains work", func() bool {
+		// The command fails until there is a leader.
+		out, _ := u.try("tasuki status")
+		return strings.Contains(out, "Gentle drains work")
+	})
 }

@@ -1,16 +1,13 @@
 package journey
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/tasuki-io/tasuki/internal/test/lab"
 )
 
 // deployWithoutBudgets returns a function that waits for three replicas and a single one, and returns their common node.
@@ -36,7 +33,7 @@ func (u user) moveWithoutBudgets(node string) {
 		u.must(u.client.List(u.Context(), &list, client.MatchingLabels{"app": "single"}))
 		return slices.ContainsFunc(list.Items, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p).Kind == "Deployment" })
 	})
-	u.killControllers()
+	u.must(lab.KillControllers())
 	u.waitForRotation("paced", node)
 	u.waitForPods("paced", 3)
 	u.waitForPods("single", 1)
@@ -47,33 +44,4 @@ func (u user) moveWithoutBudgets(node string) {
 		}
 	}
 	u.expect("kubectl get nodepool paced -o yaml", "noderotation.io/paced-successes")
-}
-
-// killControllers sends SIGKILL to the leader and its standby. Their kubelets start them again.
-func (u user) killControllers() {
-	killed := 0
-	for _, pid := range u.controllerPIDs() {
-		if syscall.Kill(pid, syscall.SIGKILL) == nil {
-			killed++
-		}
-	}
-	if killed == 0 {
-		u.Error("no controller runs")
-	}
-}
-
-func (u user) controllerPIDs() (pids []int) {
-	if self, _ := os.Readlink("/proc/self"); self != "1" {
-		u.Fatal("/proc shows processes outside of the sandbox")
-	}
-	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	u.must(err)
-	for _, file := range files {
-		command, _ := os.ReadFile(file) // the process may have ended
-		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-		if strings.Contains(string(command), "\x00--restart-namespaces=*\x00") {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }

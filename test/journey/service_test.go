@@ -11,7 +11,7 @@ import (
 	"github.com/tasuki-io/tasuki/internal/test/lab"
 )
 
-// service is a workload of the user, in a NodePool of its own. Its image has no shell.
+// service is an nginx with a preStop sleep, in a NodePool of its own. Its image has no shell.
 type service struct {
 	Name       string
 	Replicas   int
@@ -25,7 +25,7 @@ type service struct {
 
 func (u user) deploy(s service) {
 	u.Helper()
-	u.must(u.lab.PushImage(u.Context(), lab.Image{Repository: s.Name, Programs: []string{"httpd"}, Entrypoint: strings.Fields("httpd -f -p 8080 -h /www")}))
+	u.must(u.lab.PushImage(u.Context(), lab.Nginx(s.Name)))
 	var manifest strings.Builder
 	u.must(template.Must(template.ParseFiles("testdata/service.yaml.tmpl")).Execute(&manifest, s))
 	u.apply(s.Name+".yaml", manifest.String())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -81,15 +80,7 @@ func (u user) must(err error) {
 func (u user) try(commands string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute) // enough to compile tasuki
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", commands)
-	cmd.Dir, cmd.WaitDelay = u.dir, time.Second
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+u.lab.Kubeconfig(), "SSL_CERT_FILE="+u.lab.AuthorityFile(), "MAKEFLAGS=",
-		"PATH="+filepath.Join(u.dir, "bin")+":"+os.Getenv("PATH"))
-	for _, name := range []string{"KUBECACHEDIR", "HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME", "DOCKER_CONFIG"} {
-		cmd.Env = append(cmd.Env, name+"="+filepath.Join(u.dir, name))
-	}
-	out, err := cmd.CombinedOutput()
-	return strings.TrimSpace(string(out)), err
+	return u.lab.RunShell(ctx, u.dir, commands)
 }
 
 func (u user) run(commands string) string {

@@ -1,31 +1,19 @@
 package lab
 
 import (
-	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-
-	"github.com/tasuki-io/tasuki/internal/test/lab/machine"
 )
 
 const ociType = "application/vnd.oci.image."
 
-// Image is a container image with some programs of BusyBox. The file /www/index.html holds the name of its repository, so no two
-// images share a layer.
-type Image struct {
-	Repository string
-	Programs   []string // at least one
-	Entrypoint []string
-}
-
-// PushImage puts an image into the registry of a lab with real nodes, with the tag "latest".
+// PushImage puts an image into the registry of a lab with real nodes.
 func (l *Lab) PushImage(ctx context.Context, image Image) error {
 	files, err := image.layer()
 	if err != nil {
@@ -34,7 +22,10 @@ func (l *Lab) PushImage(ctx context.Context, image Image) error {
 	l.mu.Lock()
 	l.layers[digestOf(files)] = true
 	l.mu.Unlock()
-	entrypoint, err := json.Marshal(image.Entrypoint)
+	settings, err := json.Marshal(struct {
+		Env, Entrypoint []string
+		StopSignal      string
+	}{[]string{"PATH=/bin"}, image.Entrypoint, image.StopSignal})
 	if err != nil {
 		return err
 	}
@@ -43,12 +34,12 @@ func (l *Lab) PushImage(ctx context.Context, image Image) error {
 		return err
 	}
 	config, err := l.pushBlob(ctx, image.Repository, "config.v1+json", fmt.Appendf(nil,
-		`{"os": "linux", "architecture": "amd64", "config": {"Env": ["PATH=/bin"], "Entrypoint": %s}, "rootfs": {"type": "layers", "diff_ids": [%q]}}`,
-		entrypoint, digestOf(files)))
+		`{"os": "linux", "architecture": "amd64", "config": %s, "rootfs": {"type": "layers", "diff_ids": [%q]}}`,
+		settings, digestOf(files)))
 	if err != nil {
 		return err
 	}
-	_, _, err = l.askRegistry(ctx, http.MethodPut, "/v2/"+image.Repository+"/manifests/latest", ociType+"manifest.v1+json",
+	_, _, err = l.askRegistry(ctx, http.MethodPut, "/v2/"+image.Repository+"/manifests/"+cmp.Or(image.Tag, "latest"), ociType+"manifest.v1+json",
 		fmt.Appendf(nil, `{"schemaVersion": 2, "config": %s, "layers": [%s]}`, config, layer))
 	return err
 }
@@ -61,28 +52,6 @@ func (l *Lab) CopyTag(ctx context.Context, repository, from, to string) error {
 		_, _, err = l.askRegistry(ctx, http.MethodPut, manifests+to, ociType+"index.v1+json", index)
 	}
 	return err
-}
-
-func (image Image) layer() ([]byte, error) {
-	busybox, err := os.ReadFile(machine.Downloaded("debian/bin/busybox"))
-	var out bytes.Buffer
-	archive := tar.NewWriter(&out)
-	add := func(header tar.Header, content []byte) {
-		header.Mode, header.Size = 0o777, int64(len(content))
-		headerErr := archive.WriteHeader(&header)
-		_, writeErr := archive.Write(content)
-		err = errors.Join(err, headerErr, writeErr)
-	}
-	for _, dir := range []string{"bin/", "tmp/", "www/"} {
-		add(tar.Header{Name: dir}, nil)
-	}
-	add(tar.Header{Name: "www/index.html"}, []byte(image.Repository))
-	add(tar.Header{Name: "bin/" + image.Programs[0]}, busybox)
-	for _, program := range image.Programs[1:] {
-		add(tar.Header{Name: "bin/" + program, Typeflag: tar.TypeSymlink, Linkname: image.Programs[0]}, nil)
-	}
-	err = errors.Join(err, archive.Close())
-	return out.Bytes(), err
 }
 
 // pushBlob uploads a blob, and returns its descriptor in JSON.

@@ -63,9 +63,11 @@ type Options struct {
 	// AWSProvider is a tag of karpenter-provider-aws, such as v1.14.0. Its KWOK mode then runs as Karpenter, whatever
 	// KarpenterVersion says. KarpenterEnv must lead it to a simulated AWS, and the program must have called EnterNetworkNamespace.
 	AWSProvider string
-	// RealNodes gives each Node containerd, a kubelet and kube-proxy instead of KWOK, and adds SystemNode and a registry. There is
-	// no cluster DNS, NetworkPolicy or CSI driver. The program must have called EnterSandbox.
+	// RealNodes gives each Node containerd, a kubelet and kube-proxy instead of KWOK, and adds SystemNode and a registry. The
+	// program must have called EnterSandbox.
 	RealNodes bool
+	// NodeDaemon is a command that each real node runs beside its kubelet, such as a CSI driver. It gets the node's name as its last argument.
+	NodeDaemon []string
 	// ScarceNodes gives real nodes so little memory and disk that a pod can put its kubelet under pressure, and the computer does not notice.
 	// See machine.ScarceMemoryBytes.
 	ScarceNodes bool

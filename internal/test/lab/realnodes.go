@@ -124,7 +124,7 @@ func (l *Lab) prepareMachine(node *corev1.Node) (machine.Spec, error) {
 	}
 	dir := l.path("nodes", node.Name)
 	s := machine.Spec{
-		Name: node.Name, Address: address, Dir: dir,
+		Name: node.Name, Address: address, Dir: dir, Daemon: l.options.NodeDaemon,
 		MilliCPU: node.Status.Allocatable.Cpu().MilliValue(), MemoryBytes: node.Status.Allocatable.Memory().Value(),
 		Authority: l.AuthorityFile(), Certificate: filepath.Join(dir, "kubelet.crt"), Key: filepath.Join(dir, "kubelet.key"),
 		KubeletKubeconfig: l.kubeconfigPath(node.Name), ProxyKubeconfig: l.kubeconfigPath(kubeProxy),

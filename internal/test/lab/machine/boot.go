@@ -125,6 +125,11 @@ func (s Spec) runPrograms() error {
 	); err != nil {
 		return err
 	}
+	if len(s.Daemon) > 0 {
+		if err := start(s.Daemon[0], append(s.Daemon[1:], s.Name)...); err != nil {
+			return err
+		}
+	}
 	for { // the first process also has to collect all orphans
 		var status unix.WaitStatus
 		pid, err := unix.Wait4(-1, &status, 0, nil)

@@ -35,6 +35,9 @@ type Spec struct {
 	// DiskBytes is the size of a file system for the kubelet and the volumes of pods. With 0, they share the disk of the computer.
 	DiskBytes int64
 
+	// Daemon is a further command, if any. It gets Name as its last argument.
+	Daemon []string
+
 	// These are paths. The authority has signed the certificates of the registry and of the kubelet's clients.
 	Authority, Certificate, Key, KubeletKubeconfig, ProxyKubeconfig string
 }

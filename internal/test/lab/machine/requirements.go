@@ -49,7 +49,7 @@ func CheckRequirements() error {
 			return fmt.Errorf("real nodes need iproute2, iptables and util-linux: %w", err)
 		}
 	}
-	for _, program := range []string{"conda/bin/kubelet", "debian/usr/bin/containerd"} {
+	for _, program := range []string{"conda/bin/kubelet", "debian/usr/bin/containerd", "servers/sbin/nginx"} {
 		if _, err := os.Stat(Downloaded(program)); err != nil {
 			return fmt.Errorf("real nodes need the programs that internal/test/lab/machine/get-programs downloads: %w", err)
 		}
