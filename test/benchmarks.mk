@@ -14,12 +14,10 @@ bench.days = ./test/comparisons/platform -bench Days $(PLATFORM_FLAGS)
 bench.platform = ./test/comparisons/platform -bench Platform $(PLATFORM_FLAGS)
 # Random clusters (40 minutes).
 bench.twins = ./test/comparisons/twins -bench Twins $(TWINS_FLAGS)
-# What workloads notice of tasuki, of drift and of expiry.
-bench.outcome = ./test/comparisons/outcome -bench Outcome $(OUTCOME_FLAGS)
 # 40 nodes with a paced drain (25 minutes).
-bench.large-pool = ./test/comparisons/outcome -bench LargePool $(OUTCOME_FLAGS)
+bench.large-pool = ./test/comparisons/pools -bench LargePool
 # New nodes that are slow, dead, or taken by other pods (ten minutes).
-bench.adverse-pools = ./test/comparisons/outcome -bench AdversePools $(OUTCOME_FLAGS)
+bench.adverse-pools = ./test/comparisons/pools -bench AdversePools
 
 # Drawn cases.
 
@@ -32,12 +30,12 @@ bench.verdict = ./test/comparisons/verdict -bench Verdict
 
 # Real kubelets. These need root.
 
+# What the clients of nginx, etcd, PostgreSQL and Valkey see, with tasuki and without (two hours). It keeps each result in bin/real.
+bench.real = ./test/real -v -bench Real
 # prePull with a slow registry.
 bench.prepull = ./test/journey -v -bench PrePull
 # How soon a pod that exits at once frees its room (three minutes).
 bench.stop = ./test/journey -bench Stop
-# Requests through rotations, consolidations, a crash and upgrades (an hour).
-bench.soak = ./test/journey -bench Soak $(SOAK_FLAGS)
 
 # Size and speed.
 

@@ -1,4 +1,4 @@
-package outcome
+package pools
 
 import (
 	"cmp"
@@ -20,9 +20,7 @@ const measured, nodeClass = "measured", "booting"
 func (p *pool) nodePool() *karpv1.NodePool {
 	np := kit.Pool(p.Name(), kit.WithImage(p.Image()), kit.WithNodeClass(nodeClass), kit.WithConsolidation(karpv1.ConsolidationPolicyWhenEmpty, "30m"),
 		kit.WithBudget(cmp.Or(p.NodeBudget, "10%"), p.Method == byDrift))
-	if !p.removesZone || p.changed.IsZero() {
-		kit.Require(corev1.LabelTopologyZone, kit.ZoneA, kit.ZoneB)(np)
-	}
+	kit.Require(corev1.LabelTopologyZone, kit.ZoneA, kit.ZoneB)(np)
 	if p.Requirement != nil {
 		p.Requirement(np)
 	}
@@ -40,26 +38,9 @@ func (p *pool) workload() []client.Object {
 	if p.Milli > 0 {
 		w.Mebibytes = 64
 	}
-	w.Change = func(t *corev1.PodTemplateSpec) {
-		if p.HostPort > 0 {
-			t.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: p.HostPort, HostPort: p.HostPort}}
-		}
-		if p.PodSpec != nil {
-			p.PodSpec(&t.Spec)
-		}
-	}
 	all := []client.Object{kit.Namespace(p.Name())}
 	if p.Budget {
 		all = append(all, w.Budget(1))
-	}
-	if p.DaemonSet {
-		all = append(all, kit.Workload{Namespace: p.Name(), Name: "agent", Milli: 50}.DaemonSet())
-	}
-	switch {
-	case p.Operator:
-		return append(all, w.Operator())
-	case p.Volume:
-		return append(append(all, w.Volume(0, kit.ZoneB)...), w.StatefulSet())
 	}
 	return append(all, w.Deployment())
 }
@@ -78,7 +59,6 @@ spec:
 }
 
 const (
-	oneAtATime  = "cooldownAfter: 10s, verify: {timeout: 90s}"
 	fourAtATime = "maxUnavailable: 4, cooldownAfter: 0s, verify: {timeout: 90s}"
 	withPace    = ", pacedDrain: {enabled: true}"
 )

@@ -1,4 +1,4 @@
-package outcome
+package pools
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 	"github.com/tasuki-io/tasuki/test/internal/kit"
 )
 
-// playKubelet makes each slow pod Ready a fixed time after its binding, unless its node has the broken image. KWOK's own delay
-// varies by a second, which is more than the goal allows.
+// playKubelet makes each slow pod Ready a fixed time after its binding. KWOK's own delay varies by a second, which is more than
+// the comparison allows.
 func playKubelet(b *testing.B, config *rest.Config) {
 	ctx := b.Context()
 	core, err := coreclient.NewForConfig(config)
@@ -43,14 +43,9 @@ func playKubelet(b *testing.B, config *rest.Config) {
 }
 
 func startPod(ctx context.Context, core coreclient.CoreV1Interface, pod *corev1.Pod) error {
-	started := time.After(*podStart)
-	node, err := core.Nodes().Get(ctx, pod.Spec.NodeName, metav1.GetOptions{})
-	if err != nil || node.Labels["example.com/image"] == brokenImage {
-		return err
-	}
-	<-started
+	time.Sleep(*podStart)
 	ready := `{"metadata": {"uid": "` + string(pod.UID) + `"}, "status": {"phase": "Running", "conditions": [` +
 		`{"type": "Ready", "status": "True", "lastTransitionTime": "` + time.Now().UTC().Format(time.RFC3339) + `"}]}}`
-	_, err = core.Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, []byte(ready), metav1.PatchOptions{}, "status")
+	_, err := core.Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, []byte(ready), metav1.PatchOptions{}, "status")
 	return err
 }
