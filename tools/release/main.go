@@ -44,7 +44,8 @@ func run(ctx context.Context, args []string) error {
 	case "image":
 		return publishImage(ctx, programs, args[1], buildFullImage)
 	case "native-image":
-		return publishImage(ctx, programs, args[1], buildNativeImage)
+		// The folder stays, so that the next image for this machine links only the programs that have changed.
+		return publishImage(ctx, "bin/image", args[1], buildNativeImage)
 	case "files":
 		return makeRelease(ctx, programs, args[1])
 	}
