@@ -38,6 +38,16 @@ const sandboxNamespaces = unix.CLONE_NEWNET | unix.CLONE_NEWNS | unix.CLONE_NEWP
 // beside other tests to answer its probes.
 const programsOfSandbox = 24
 
+// YieldToControlPlane lets all machines of this sandbox together count as two programs. Machines with real software can use every processor.
+// With their usual weight, the API server would then answer so late that controllers lose their leases.
+func YieldToControlPlane() error {
+	groups, err := ownCgroups()
+	if err != nil {
+		return err
+	}
+	return groups.weigh(os.Getenv(sandboxVariable), 2)
+}
+
 // InSandbox reports whether RunInSandbox or Start has started this process.
 func InSandbox() bool { return os.Getpid() == 1 && os.Getenv(sandboxVariable) != "" }
 
