@@ -28,7 +28,7 @@ func TestDatabasesMoveInWindow(t *testing.T) {
 		tier tier.Tier
 		run  func(*pool)
 	}{
-		"databases":        {tier.CI, imageReachesDatabases},
+		"databases":        {tier.Long, imageReachesDatabases},
 		"databases-token":  {tier.CI, tokenMayDeleteOnlyDatabases},
 		"databases-grace":  {tier.Long, databaseGetsItsGracePeriod},
 		"databases-claim":  {tier.CI, deletedClaimKeepsItsPod},

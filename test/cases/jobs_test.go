@@ -23,26 +23,23 @@ import (
 )
 
 // The policy is that of tasuki init, and no Job has an annotation (N-500 to N-503). The instance types are KWOK's own, so a notice has two minutes.
+// In CI, test/real lets a Job finish in a drift and in a rotation.
 func TestJobsFinish(t *testing.T) {
-	tier.Declare(t, tier.CI)
+	tier.Declare(t, tier.Long)
 	t.Parallel()
 	c := startCluster(t, false, withGentleDrains, withTimedStops, func(o *kit.Options) { o.Lab.KarpenterVersion = *karpenterVersion })
-	for name, play := range map[string]struct {
-		tier tier.Tier
-		run  func(*pool)
-	}{
-		"jobs-drift":       {tier.CI, jobOutlastsDrift},
-		"jobs-rotation":    {tier.CI, jobsOutlastRotations},
-		"jobs-notice":      {tier.Long, noticeEndsJob},
-		"jobs-late-notice": {tier.Long, noticeEndsWaitForJob},
-		"jobs-person":      {tier.Long, personEndsWaitForJob},
-		"jobs-overlap":     {tier.Long, overlappingJobsKeepNoNode},
-		"jobs-empty":       {tier.Long, longJobKeepsNoEmptyNode},
+	for name, play := range map[string]func(*pool){
+		"jobs-drift":       jobOutlastsDrift,
+		"jobs-rotation":    jobsOutlastRotations,
+		"jobs-notice":      noticeEndsJob,
+		"jobs-late-notice": noticeEndsWaitForJob,
+		"jobs-person":      personEndsWaitForJob,
+		"jobs-overlap":     overlappingJobsKeepNoNode,
+		"jobs-empty":       longJobKeepsNoEmptyNode,
 	} {
 		t.Run(name, func(t *testing.T) {
-			tier.Declare(t, play.tier)
 			t.Parallel()
-			play.run(c.newPool(t, name))
+			play(c.newPool(t, name))
 		})
 	}
 }

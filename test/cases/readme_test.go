@@ -40,7 +40,7 @@ var readmeCases = scenarios{
 		p.expectMoves(2)
 		p.expectGaps()
 	}),
-	"readme-replicas-without-a-budget": inCI(func(p *pool) {
+	"readme-replicas-without-a-budget": long(func(p *pool) {
 		p.deploy(5, p.workload("web", 3).Deployment(), p.workload("operated", 2).Operator())
 		p.rotate(p.adopt())
 		p.expectFewest(map[string]int{"web": 2, "operated": 1})

@@ -7,7 +7,7 @@
 - package: internal/addresses/claims
   message: the machine paused for longer than a lease
   reason: The test renews a real lease. If a busy machine lets the lease end, the test can prove nothing.
-- package: test/journey
+- package: test
   message: real nodes need cgroup v1
   onlyIf: GITHUB_ACTIONS
   reason: The runners of GitHub have only cgroup v2, and a job cannot change that.

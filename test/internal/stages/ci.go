@@ -66,6 +66,7 @@ var install = stage{name: "programs", command: ". .ci/programs && install_progra
 // Labs mostly wait, so the stages that only compute run beside them.
 // The stage rest comes after them. Many of its tests count real seconds, and beside three labs it gets too little of a processor.
 // The stage vpc has a phase to itself: its clients wait 300 ms for an answer, and lose requests beside a linker or a browser.
+// So has the stage real: its cluster needs both processors while nodes start.
 var ciSchedule = schedule{
 	{{ofCI("verify", "make -s verify-manifests")}}, // it writes files that the others read
 	{{ofCI("compile", "make -s compile")}},
@@ -88,6 +89,7 @@ var ciSchedule = schedule{
 		{whenIdle(ofCI("lint", "make -s lint")), whenIdle(ofCI("release", "make -s test-release"))},
 	},
 	{{ofCI("rest", "make -s test-skipped")}},
+	{{ofPackages("real", "test/real")}},
 	{{ofPackages("vpc", "test/vpc")}},
 }
 
