@@ -14,13 +14,13 @@ func newForget() *cobra.Command {
 	c := &connection{}
 	return c.addFlags(&cobra.Command{
 		Use:     "forget ADDRESS",
-		Short:   "Give up a missing attachment of an address, or a part that stays",
+		Short:   "Give up a missing or retired attachment of an address, or a part that stays",
 		Example: "  tasuki-agent forget 10.0.0.7",
-		Long: `End the problems attachmentMissing, attachmentForeign and partStays of an address. The command changes nothing in the cloud.
+		Long: `End the retired attachments of an address, and its problems attachmentMissing, partStays and partTakesRoom. The command changes nothing in the cloud.
 
 On Azure, the agents no longer try to attach a public IP address, a backend pool or a NAT rule that the address lacks.
-An attachment of another pool that the NIC of this host shows goes to the pool that has the address now.
-On AWS, this host no longer names a route or a private address that it has left in place.
+An address that has left its pool does not get its attachments back. Run the command on one host, after the release.
+On AWS, this host no longer names a route or a private address that it has left in place, or would leave there.
 
 ` + exitCodes,
 		Args:              cli.ExactOperands,

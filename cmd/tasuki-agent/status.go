@@ -111,6 +111,11 @@ func newExplain() *cobra.Command {
 
 // printExplanation writes the answer first, then the details.
 func printExplanation(w io.Writer, e control.Explanation) {
+	if e.Pool == "" {
+		fmt.Fprintf(w, "Address\t%s in no MobilityPool, %s\n", e.Address, e.Domain)
+		printAttachments(w, e)
+		return
+	}
 	since := "since"
 	if !e.Journalled {
 		since = "seen since"
@@ -155,6 +160,7 @@ func printExplanation(w io.Writer, e control.Explanation) {
 	if e.NICProblem != nil {
 		provider.printf("%s", e.NICProblem.Detail)
 	}
+	printAttachments(w, e)
 	pending := labelledLines{w, "Pending"}
 	for _, p := range append(e.Pending, e.NIC...) {
 		printAction(&pending, p)
@@ -162,6 +168,23 @@ func printExplanation(w io.Writer, e control.Explanation) {
 	outbox := labelledLines{w, "Outbox"}
 	for _, id := range e.Outbox {
 		outbox.printf("%s", id)
+	}
+}
+
+func printAttachments(w io.Writer, e control.Explanation) {
+	lines := labelledLines{w, "Attached"}
+	for _, a := range e.Attachments {
+		switch {
+		case !a.Until.IsZero():
+			lines.printf("%s, returns only in MobilityPool %s%s", a.ID, a.Pool, untilText(a.Until))
+			lines.printf("  to end that now, run tasuki-agent forget %s", e.Address)
+		case a.Missing:
+			lines.printf("%s, missing", a.ID)
+		case a.BroughtFrom != "":
+			lines.printf("%s, brought from MobilityPool %s", a.ID, a.BroughtFrom)
+		default:
+			lines.printf("%s", a.ID)
+		}
 	}
 }
 

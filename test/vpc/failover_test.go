@@ -279,32 +279,11 @@ const askHealth = `exec 3<>/dev/tcp/127.0.0.1/8404 && printf 'GET /health HTTP/1
 // startKeepalived sets no priority, and no time but those of the check. The cloud follows a new MASTER without the script that a user
 // would need.
 func (r *pairRig) startKeepalived(h *Host, checkTimes string) {
-	base := filepath.Join(r.dir, "keepalived-"+h.id)
-	r.must(syscall.Mkfifo(base+".fifo", 0o600))
-	fifo, err := os.OpenFile(base+".fifo", os.O_RDWR, 0)
-	r.must(err)
-	r.stop = append(r.stop, func() { fifo.Close() })
-	go func() {
-		for lines := bufio.NewScanner(fifo); lines.Scan(); {
-			if strings.Contains(lines.Text(), " MASTER ") {
-				time.AfterFunc(time.Duration(r.moveTime.Load()), func() { r.ec2.PlaceAddress(h.NIC, Address) })
-			}
-		}
-	}()
-	r.must(os.WriteFile(base+".sh", []byte(askHealth), 0o600))
-	r.must(os.WriteFile(base+".conf", fmt.Appendf(nil, `global_defs {
-  script_user root
-  vrrp_notify_fifo %[1]s.fifo
-}
-vrrp_script service {
-  script "/bin/bash %[1]s.sh"
-  %[2]s
-}
-vrrp_instance web {
+	instance := fmt.Sprintf(`vrrp_instance web {
   interface eth0
   virtual_router_id 50
   unicast_peer {
-    %[3]s
+    %s
   }
   virtual_ipaddress {
     10.0.1.50/32
@@ -313,6 +292,35 @@ vrrp_instance web {
     service
   }
 }
-`, base, checkTimes, r.without(h)[0].primary), 0o600))
+`, r.without(h)[0].primary)
+	r.runKeepalived(h, askHealth, checkTimes, instance, func(string) {
+		time.AfterFunc(time.Duration(r.moveTime.Load()), func() { r.ec2.PlaceAddress(h.NIC, Address) })
+	})
+}
+
+// runKeepalived starts keepalived with some instances, which can track the script "service". onMaster gets each notice of a new MASTER.
+func (r *rig) runKeepalived(h *Host, script, checkTimes, instances string, onMaster func(line string)) {
+	base := filepath.Join(r.dir, "keepalived-"+h.id)
+	r.must(syscall.Mkfifo(base+".fifo", 0o600))
+	fifo, err := os.OpenFile(base+".fifo", os.O_RDWR, 0)
+	r.must(err)
+	r.stop = append(r.stop, func() { fifo.Close() })
+	go func() {
+		for lines := bufio.NewScanner(fifo); lines.Scan(); {
+			if strings.Contains(lines.Text(), " MASTER ") {
+				onMaster(lines.Text())
+			}
+		}
+	}()
+	r.must(os.WriteFile(base+".sh", []byte(script), 0o600))
+	r.must(os.WriteFile(base+".conf", fmt.Appendf(nil, `global_defs {
+  script_user root
+  vrrp_notify_fifo %[1]s.fifo
+}
+vrrp_script service {
+  script "/bin/bash %[1]s.sh"
+  %[2]s
+}
+%[3]s`, base, checkTimes, instances), 0o600))
 	r.startIn(h, "keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "-f", base+".conf", "-p", base+".pid", "-r", base+"-vrrp.pid")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/tasuki-io/tasuki/internal/test/tier"
 )
@@ -45,4 +46,33 @@ func TestForgottenStoreIsNoAllClear(t *testing.T) {
 		r.says(h, "doctor", "cannotTakeOver .*share no claims store")
 		r.exports(h, "can_serve", 0)
 	}
+}
+
+// an edit in place waits for a reload. Then a person stops the agents, and the service of the holder fails.
+func TestObserveStopsBesideAnEditThatWaits(t *testing.T) {
+	tier.Declare(t, tier.Long)
+	t.Parallel()
+	r := newRig(t, "s3", 2, nil)
+	r.begin(listAddresses(series(Address, 2)) + ", " + checkedService + pair)
+	writeInPlace := func(spec string) {
+		for _, h := range r.Hosts {
+			r.must(os.WriteFile(r.configPath(h), []byte(r.objects(spec)), 0o600))
+		}
+		time.Sleep(3 * time.Second) // the agents read their files every second
+	}
+	writeInPlace(strings.Replace(service, "mode: automatic, ", "", 1) + pair)
+	r.says(r.b, "doctor", "configRefused .*may be half-written")
+	r.a.StopService()
+	r.WaitForHolder(r.b)
+	r.a.StartService()
+	r.WaitForHealth(r.a)
+
+	writeInPlace(strings.Replace(service, "automatic", "observe", 1) + pair)
+	r.b.StopService()
+	r.staysOn(r.b, 30*time.Second) // longer than the rest after a move
+	r.awaitOn(Address.Next(), r.b)
+	r.says(r.a, "doctor", "configRefused .*may be half-written")
+
+	r.configure(service+pair, r.Hosts...)
+	r.WaitForHolder(r.a)
 }

@@ -269,3 +269,28 @@ func TestSwappedPrivateAddressesGetARemedy(t *testing.T) {
 	p.says(p.a, "doctor", "If the two swap their privateAddresses")
 	p.WaitForHolder(p.a)
 }
+
+// a person has assigned a private address on the holder and one on a standby. The third host has room to replace its own.
+func TestPrivateAddressOfOthersOnAFullNIC(t *testing.T) {
+	tier.Declare(t, tier.Long)
+	t.Parallel()
+	p := manyElasticIPs(t, 2)
+	c := p.Hosts[2]
+	for i, h := range p.Hosts {
+		limitAddresses(p.zones.EC2.EC2, h, max(3, 2+i))
+		p.zones.PlaceAddress(h.NIC, netip.AddrFrom4([4]byte{10, 0, byte(1 + i), 101}))
+	}
+	p.begin(p.spec())
+	p.says(c, "doctor", "nothing is wrong")
+	for _, h := range p.without(c) {
+		p.says(h, "doctor", "partTakesRoom +"+p.lastAddress().String())
+		h.Command("forget", p.lastAddress().String())
+		p.says(h, "doctor", "nothing is wrong")
+		p.startAgents(h)
+		p.says(h, "doctor", "nothing is wrong")
+	}
+	p.configure(listElasticIPs(p.addresses[:1])+", "+checkedService+trio, p.Hosts...)
+	p.awaitOn(p.lastAddress(), nil)
+	p.says(p.a, "doctor", "partStays .*10.0.1.101")
+	p.awaitSecondary(p.a, "10.0.1.100", "10.0.1.101")
+}

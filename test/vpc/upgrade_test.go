@@ -1,10 +1,12 @@
 package vpc
 
 import (
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,6 +55,7 @@ func TestMixedPair(t *testing.T) {
 	run(tier.Long, "Elastic-IPs", checkMixedElasticIPs)
 	run(tier.Long, "a-refused-address", checkMixedRefusedAddress)
 	run(tier.Long, "attachments", checkMixedAttachments)
+	run(tier.Long, "attachments-there-and-back", checkAttachmentsThereAndBack)
 	run(tier.Long, "onRelease", checkMixedOnRelease)
 	run(tier.Long, "a-former-primary", checkMixedFormerPrimary)
 }
@@ -64,6 +67,7 @@ func TestRecordsOfAnEarlierAgent(t *testing.T) {
 	t.Parallel()
 	t.Run("a-retired-public-address", func(t *testing.T) { checkRetiredPublicAddress(t, earlier) })
 	t.Run("routes", func(t *testing.T) { checkRoutesOfARelease(t, earlier) })
+	t.Run("a-full-NIC", func(t *testing.T) { checkFullNICOfARelease(t, earlier) })
 }
 
 func checkMixedPair(t *testing.T, released string) {
@@ -223,4 +227,38 @@ func checkMixedFormerPrimary(t *testing.T, released string) {
 	r.a.StopService()
 	r.staysOn(r.b, 6*time.Second)
 	expectFastSwitchover(r.b, r.a)
+}
+
+// an upgrade without a drain leaves four private addresses of unknown origin on a full NIC. After the remedy of doctor, two of the
+// Elastic IPs are replaced, and the holder loses its power.
+func checkFullNICOfARelease(t *testing.T, released string) {
+	p := manyElasticIPs(t, 6)
+	for _, h := range p.Hosts {
+		limitAddresses(p.zones.EC2.EC2, h, 5)
+	}
+	all, current := p.addresses, p.agent
+	p.addresses, p.agent = all[:4], released
+	p.begin(listElasticIPs(p.addresses) + ", " + checkedService + pair)
+	p.awaitHeld(p.a, 1)
+	p.agent = current
+	p.startAgents(p.a, p.b)
+	p.says(p.a, "doctor", "partTakesRoom .*10.0.1.103")
+
+	p.a.Command("drain", "a", "--wait")
+	for _, private := range series(netip.MustParseAddr("10.0.1.100"), 4) {
+		p.zones.PlaceAddress("", private)
+	}
+	p.a.Command("undrain", "a")
+	p.says(p.a, "doctor", "nothing is wrong")
+	p.b.Command("drain", "b", "--wait")
+	p.b.Command("undrain", "b")
+	p.says(p.a, "doctor", "nothing is wrong")
+
+	p.addresses = slices.Concat(all[:2], all[4:])
+	entries := strings.NewReplacer(".102/", ".104/", ".103/", ".105/").Replace(listElasticIPs(p.addresses))
+	p.configure(entries+", "+checkedService+pair, p.a, p.b)
+	p.awaitAllOn(p.a)
+	p.a.Die()
+	p.awaitAllOn(p.b)
+	p.WaitForHolder(p.b)
 }

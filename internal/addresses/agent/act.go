@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/config"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/addresses/journal"
@@ -96,6 +97,9 @@ type attempt struct {
 
 	expectsRoom bool // a release from the same NIC had not ended when it began
 
+	// retiresAddress means that no pool listed the address when the attempt began.
+	retiresAddress bool
+
 	partsOfOthers []memberPart   // of its address, when it began
 	placed        []capture.Part // by its calls
 	isUnderWay    bool           // a call has made the first of two changes
@@ -148,7 +152,7 @@ func (a *Agent) beginAttempt(ctx context.Context, planned capture.Action) (*atte
 	return &attempt{
 		agent: a, action: action, profile: a.config.ProfileOf(action.Target), change: change, untouched: untouched,
 		proxy: a.proxyEntryOf(&action), expectsRoom: action.Verb == capture.Assign && a.isMakingRoom(action.Target),
-		partsOfOthers: partsOfOthers,
+		partsOfOthers: partsOfOthers, retiresAddress: action.ForgetsAttachments() && !a.isInAnyPool(claims.AttachmentsKey(action.Key)),
 	}, nil
 }
 

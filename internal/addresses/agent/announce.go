@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/config"
 	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/addresses/journal"
@@ -140,21 +141,28 @@ func (n *announcer) announceStayingParts(before, now []capture.Part) {
 	}
 }
 
-// announceAttachments reports how the stored attachments of an address have changed.
-func (n *announcer) announceAttachments(k capture.Key, before, now []capture.Attachment) {
+// announceAttachments reports how the stored attachments of an address have changed.
+func (n *announcer) announceAttachments(record capture.PoolMember, before, now []capture.Attachment) {
 	for _, a := range now {
+		var old capture.Attachment
+		if i := slices.IndexFunc(before, a.IsSame); i >= 0 {
+			old = before[i]
+		}
+		args := []any{"address", record.Node, "pool", a.Pool, "attachment", a.ID}
 		switch {
-		case slices.Contains(before, a):
+		case a == old:
+		case !a.Retired.IsZero():
+			n.log.Info("an attachment has retired: it returns only with its address, and only in this pool", append(args, "until", a.Retired.Add(claims.RetiredFor))...)
+		case a.Pool != old.Pool && old.Pool != claims.NoPool:
+			n.log.Warn("the address brings an attachment into another pool: detach it if that pool must not have it", append(args, "from", old.Pool)...)
 		case a.IsMissing:
-			n.log.Warn("the provider refuses an attachment: the address goes on without it", "key", k.String(), "attachment", a.ID)
+			n.log.Warn("the provider refuses an attachment: the address goes on without it", args...)
 		default:
-			n.log.Info("the address has an attachment, which moves with it", "key", k.String(), "attachment", a.ID)
+			n.log.Info("the address has an attachment, which moves with it", args...)
 		}
 	}
-	for _, a := range before {
-		if !slices.ContainsFunc(now, a.IsSame) {
-			n.log.Info("an attachment is forgotten", "key", k.String(), "attachment", a.ID)
-		}
+	for _, a := range capture.WithoutAttachments(before, now) {
+		n.log.Info("an attachment is forgotten", "address", record.Node, "pool", a.Pool, "attachment", a.ID)
 	}
 }
 
@@ -162,18 +170,11 @@ func (n *announcer) announceAttachments(k capture.Key, before, now []capture.Att
 func (n *announcer) announceCarried(action capture.Action, all []capture.Attachment) {
 	message := "an attachment has arrived with the address"
 	if action.Verb == capture.Unassign {
-		message = "the release detaches an attachment: it comes back with the address, but only in this pool"
+		message = "the release detaches an attachment: the claims store keeps it for the next holder"
 	}
 	present, _ := capture.SplitAttachments(all)
 	for _, a := range present {
 		n.log.Info(message, append(attributesOf(action), "attachment", a.ID)...)
-	}
-}
-
-// announceLeftBehind reports the attachments of other pools that an action is about to detach.
-func (n *announcer) announceLeftBehind(action capture.Action, foreign []capture.Attachment) {
-	for _, a := range foreign {
-		n.log.Warn("an attachment does not follow the address, because it belongs to another pool", append(attributesOf(action), "attachment", a.ID, "pool", a.Pool)...)
 	}
 }
 

@@ -47,8 +47,7 @@ func (a *Agent) useAttachments(changed claims.AttachmentRecords) {
 // because nothing says which service they were for. This comes before the decision, which may give the address to another pool.
 func (a *Agent) adoptAttachments(ctx context.Context) error {
 	for record, all := range a.attachments {
-		unowned := all.In(claims.NoPool)
-		if len(unowned) == 0 {
+		if len(all.In(claims.NoPool)) == 0 {
 			continue
 		}
 		var held capture.Key
@@ -57,22 +56,24 @@ func (a *Agent) adoptAttachments(ctx context.Context) error {
 				held = key
 			}
 		}
-		if err := a.replaceAttachments(ctx, record, all.AdoptedBy(held.Pool).With(claims.NoPool, nil)); err != nil {
-			return err
-		}
+		adopted := all.AdoptedBy(held.Pool)
 		if held.Pool == claims.NoPool {
-			for _, attachment := range unowned {
-				a.announcer.log.Info("an attachment is forgotten, because no pool holds its address", "address", record.Node, "attachment", attachment.ID)
-			}
+			adopted = all.NotIn(claims.NoPool)
+		}
+		if err := a.replaceAttachments(ctx, record, adopted); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// replaceAttachments writes the whole record of an address, and uses it at once.
+// replaceAttachments writes the whole record of an address if it has changed, and uses it at once.
 func (a *Agent) replaceAttachments(ctx context.Context, record capture.PoolMember, all claims.Attachments) error {
-	if err := a.store.SetMember(ctx, record, claims.AttachmentsRecord(all)); err != nil {
-		return fmt.Errorf("write what is attached to %s to the claims store: %w", record.Node, err)
+	if slices.Equal(all, a.attachments[record]) {
+		return nil
+	}
+	if err := a.saveAttachments(ctx, record, a.attachments[record], all); err != nil {
+		return err
 	}
 	a.useAttachments(claims.AttachmentRecords{record: all})
 	return nil
@@ -94,7 +95,11 @@ func (a *Agent) publishAttachments(ctx context.Context) error {
 				continue
 			}
 			all := capture.UpdateAttachments(a.attachments.Of(key), shown)
-			if err := a.saveAttachments(ctx, key, a.attachments[claims.AttachmentsKey(key)], all); err != nil {
+			if slices.Equal(all, a.attachments.Of(key)) {
+				continue
+			}
+			record := claims.AttachmentsKey(key)
+			if err := a.saveAttachments(ctx, record, a.attachments[record], a.attachments[record].With(key.Pool, all)); err != nil {
 				return err
 			}
 		}
@@ -102,17 +107,15 @@ func (a *Agent) publishAttachments(ctx context.Context) error {
 	return nil
 }
 
-// saveAttachments replaces what the record of an address has for its pool. It takes nothing from another pool. Any goroutine may call this.
-func (a *Agent) saveAttachments(ctx context.Context, k capture.Key, record claims.Attachments, all []capture.Attachment) error {
-	before := record.In(k.Pool)
-	all = capture.WithoutAttachments(all, record.OfOthers(k.Pool))
-	if slices.Equal(all, before) {
+// saveAttachments replaces the record of an address if its attachments have changed. Any goroutine may call this.
+func (a *Agent) saveAttachments(ctx context.Context, record capture.PoolMember, before, changed claims.Attachments) error {
+	if slices.Equal(changed, before) {
 		return nil
 	}
-	if err := a.store.SetMember(ctx, claims.AttachmentsKey(k), claims.AttachmentsRecord(record.With(k.Pool, all))); err != nil {
-		return fmt.Errorf("write what is attached to %s to the claims store: %w", k.Address, err)
+	if err := a.store.SetMember(ctx, record, claims.AttachmentsRecord(changed)); err != nil {
+		return fmt.Errorf("write what is attached to %s to the claims store: %w", record.Node, err)
 	}
-	a.announcer.announceAttachments(k, before, all)
+	a.announcer.announceAttachments(record, before, changed)
 	return nil
 }
 
@@ -153,15 +156,19 @@ func (t *attempt) readAttachments(ctx context.Context) error {
 	stored, isStored := claims.ParseAttachments(state.Members[claims.AttachmentsKey(key)])
 	// Attachments without a pool are newer than the last pass, so they come from this move.
 	record := claims.Attachments(stored).AdoptedBy(key.Pool)
+	// The attachments may have retired since the last pass. A release must still know the missing ones, and an assignment gets them back.
 	if isStored {
-		t.change.Attachments = record.In(key.Pool)
+		t.change.Attachments = record.ListedIn(key.Pool, t.agent.now()).In(key.Pool)
 	}
-	t.change.ForeignAttachments = record.OfOthers(key.Pool)
 	t.change.SaveAttachments = func(ctx context.Context, all []capture.Attachment) error {
-		t.agent.announcer.announceLeftBehind(t.action, claims.AttachmentRecords{claims.AttachmentsKey(key): record}.Foreign(key, all))
-		err := t.agent.saveAttachments(ctx, key, record, all)
+		changed := record.ListedIn(key.Pool, t.agent.now()).With(key.Pool, all)
+		// The attachments retire in the same write, because no agent may live to see the end of this release.
+		if t.retiresAddress {
+			changed = record.RetiredWith(key.Pool, all, t.agent.now())
+		}
+		err := t.agent.saveAttachments(ctx, claims.AttachmentsKey(key), stored, changed)
 		if err == nil && t.action.Verb == capture.Unassign {
-			t.agent.announcer.announceCarried(t.action, capture.WithoutAttachments(all, record.OfOthers(key.Pool)))
+			t.agent.announcer.announceCarried(t.action, all)
 		}
 		return err
 	}

@@ -14,6 +14,9 @@ import (
 type neighbours struct {
 	*clientWorld
 	firstOn string // the NIC on which the address of the first pool has to stay
+
+	// mayFollow is set while a fault of the second pool takes the first one along, because both are one service.
+	mayFollow bool
 }
 
 // beginNeighbours draws a world in which the first pool has served for a while, on any host.
@@ -30,7 +33,7 @@ func beginNeighbours(st *simStage, seed uint64, read bool, prepare func(*clientW
 		w.restart(w.holder(), drainHost, time.Minute)
 		w.watchClient(time.Minute)
 	}
-	return &neighbours{w, w.cloud.on[simAddr(1)]}
+	return &neighbours{clientWorld: w, firstOn: w.cloud.on[simAddr(1)]}
 }
 
 // useAddresses gives all hosts new files at once.
@@ -58,7 +61,9 @@ func (n *neighbours) watch(d time.Duration, also ...func()) {
 	n.after(d, func() {})
 	n.runUntil(func() bool {
 		n.grant(time.Hour)
-		if on := n.cloud.on[simAddr(1)]; on != n.firstOn || !n.answersFor(simAddr(1)) {
+		if on := n.cloud.on[simAddr(1)]; n.mayFollow {
+			n.firstOn = on
+		} else if on != n.firstOn || !n.answersFor(simAddr(1)) {
 			n.breaks("law 10: the first pool has served on %s, and is on %q because of the second one", n.firstOn, on)
 		}
 		for _, check := range also {
@@ -88,7 +93,7 @@ func (n *neighbours) stopSecondService(d time.Duration, also ...func()) {
 	h.wake()
 }
 
-// simulateNeighbours adds a second pool, and lets it fail. If both pools are one service, it has to come back to the first one.
+// simulateNeighbours adds a second pool, and lets it fail. If both pools are one service, it has to join the first one.
 func simulateNeighbours(st *simStage, seed uint64, read bool) *sim {
 	n := beginNeighbours(st, seed, read, func(w *clientWorld) { w.service = pick(w, "", "", "shop") })
 	defer n.leave()
@@ -114,9 +119,11 @@ func simulateNeighbours(st *simStage, seed uint64, read bool) *sim {
 			n.stopSecondService(2 * time.Minute)
 			everywhere(func(h *clientHost, _ int) { h.refusals = nil })(n.hosts[0], 0)
 		} else {
+			n.mayFollow = n.service != ""
 			n.stopSecondService(6 * time.Second)
 		}
 		settle()
+		n.mayFollow = false
 	}
 	return n.sim
 }

@@ -57,7 +57,7 @@ func (h *clientHost) Use(*config.Config, string) {}
 func (h *clientHost) Run(context.Context)        {}
 
 func (h *clientHost) Result(pool string) (healthy, known bool, problem string) {
-	isDown := h.noSecondService > 0 && pool == h.world.secondPool
+	isDown := (h.noSecondService > 0 && pool == h.world.secondPool) || (h.noFirstService > 0 && pool != h.world.secondPool)
 	return h.isHealthy && !isDown, h.isChecked, "refused"
 }
 

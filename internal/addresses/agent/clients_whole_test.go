@@ -234,35 +234,21 @@ func beginWithPublicAddress(st *simStage, seed uint64) *neighbours {
 	return n
 }
 
-// the address was there before tasuki, so it keeps its NIC and its public address when its pool retires.
-func TestAttachmentOnTheNICStaysWithItsPool(t *testing.T) {
-	for _, isHandedOver := range []bool{false, true} {
+// the address was there before tasuki, so it keeps its NIC and its public address when its pool retires. Both are still in use.
+func TestAttachmentOnTheNICFollowsIntoAnotherPool(t *testing.T) {
+	for _, pause := range []time.Duration{3 * time.Minute, 2 * time.Hour} {
 		st := newSimStage()
 		n := beginWithPublicAddress(st, 1)
-		first := n.secondHolder()
 		n.secondPool = ""
 		n.useAddresses(simAddr(1))
-		n.watch(3 * time.Minute)
-		n.secondPool, n.secondPriority = "admin", map[string]int{}
-		for _, h := range n.hosts {
-			if h != first {
-				n.secondPriority[h.name] = 1 // so the new pool begins where the address is
-			}
-		}
+		n.watch(pause)
+		n.secondPool = "admin"
 		n.useAddresses(simAddr(1), simAddr(2))
 		n.watch(3 * time.Minute)
-		if !n.isWhole() || !first.finds(control.AttachmentForeign) {
-			t.Errorf("the address has %v, and doctor names that: %t", n.attached[simAddr(2)], first.finds(control.AttachmentForeign))
-		}
-		if isHandedOver {
-			first.ask(func(ctx context.Context) { _, _ = first.loop.forget(ctx, simAddr(2)) })
-		}
+		first := n.secondHolder()
 		n.stopSecondService(3 * time.Minute)
-		if n.secondHolder() == first || n.isWhole() != isHandedOver || n.broken != "" {
-			t.Errorf("handed over: %t. The address has %v on %s. %s", isHandedOver, n.attached[simAddr(2)], n.secondHolder().name, n.broken)
-		}
-		if n.secondHolder().finds(control.AttachmentForeign) {
-			t.Errorf("handed over: %t. doctor still names the attachment", isHandedOver)
+		if n.secondHolder() == first || !n.isWhole() || n.broken != "" {
+			t.Errorf("after %s, the address has %v on %s. %s", pause, n.attached[simAddr(2)], n.secondHolder().name, n.broken)
 		}
 		n.leave()
 		st.close()

@@ -66,11 +66,13 @@ type clientHost struct {
 	noReplica int // a polledCheck finds a closed port, whatever whenStopped says
 	isPrimary int // in a pool for readers: so many of noService are by design, and a polledCheck gets an error
 
+	noFirstService     int // only the service of the first pool is down
 	noSecondService    int // only the service of the second pool is down
 	refusesAttachments attachmentRefusal
 
 	refusals map[netip.Addr]provider.Outcome // how its assignments of some addresses end
 	listed   []netip.Addr                    // the addresses in its files, while it has not got the current ones
+	layout   layout                          // the pools in its files; nil if the world decides that
 
 	isChecked, isHealthy bool            // what its health check says
 	isSilent             bool            // what probes say of it
@@ -165,6 +167,9 @@ func (h *clientHost) files() *config.Config {
 			pools[1].Members[i].Priority = cmp.Or(w.secondPriority[m.Node], m.Priority)
 		}
 	}
+	if h.layout != nil {
+		pools = h.layout.pools(p)
+	}
 	return &config.Config{
 		Pools: pools, Profiles: w.inForce.Profiles, Policy: capture.Policy{Modes: capture.ModesOf(pools), MaxPerRun: 100},
 		Store: config.ClaimsStore{Etcd: &etcd.Options{}}, Digest: "1",
@@ -222,7 +227,7 @@ func (h *clientHost) couldServe() bool { return h.off+h.frozen+h.noService+h.noT
 // serves reports whether a request for an address is answered through this host.
 func (h *clientHost) serves(a netip.Addr) bool {
 	_, hasRoute := h.kernel.routes[a]
-	if h.noSecondService > 0 && a != simAddr(1) {
+	if (h.noSecondService > 0 && a != simAddr(1)) || (h.noFirstService > 0 && a == simAddr(1)) {
 		return false
 	}
 	return h.cloud.on[a] == h.nic && h.couldServe() && (slices.Contains(h.kernel.local, a) || hasRoute && h.cloud.forwards[h.nic])

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
+	"slices"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
+	"github.com/tasuki-io/tasuki/internal/addresses/control"
 )
 
 // Forget implements control.Agent.
@@ -16,25 +18,19 @@ func (a *Agent) Forget(ctx context.Context, address netip.Addr) (forgotten []str
 }
 
 func (a *Agent) forget(ctx context.Context, address netip.Addr) (forgotten []string, err error) {
-	for p, m := range a.config.MembershipsOf(a.node) {
-		key := capture.Key{Pool: p.Name, Address: address, Domain: m.Domain()}
-		record := claims.AttachmentsKey(key)
-		if foreign := a.attachments.Foreign(key, a.nics[a.config.TargetOf(m)].Attached[address]); len(foreign) > 0 && p.HasAddress(address) {
-			if err := a.replaceAttachments(ctx, record, capture.WithoutAttachments(a.attachments[record], foreign)); err != nil {
-				return nil, err
-			}
-			for _, attachment := range foreign {
-				forgotten = append(forgotten, "that "+attachment.ID+" belongs to MobilityPool "+attachment.Pool)
-			}
-		}
-		present, missing := capture.SplitAttachments(a.attachments.Of(key))
-		if len(missing) == 0 {
+	for _, record := range a.attachedRecords() {
+		if claims.SplitAttachmentsKey(record).Address != address {
 			continue
 		}
-		if err := a.saveAttachments(ctx, key, a.attachments[record], present); err != nil {
+		all := a.attachments[record]
+		kept := slices.DeleteFunc(slices.Clone(all), func(at capture.Attachment) bool { return at.IsMissing || !at.Retired.IsZero() })
+		if node := a.whoReleases(record); node != "" && len(kept) < len(all) {
+			return nil, control.NotReleasedError(address, node)
+		}
+		if err := a.replaceAttachments(ctx, record, kept); err != nil {
 			return nil, err
 		}
-		for _, attachment := range missing {
+		for _, attachment := range capture.WithoutAttachments(all, kept) {
 			forgotten = append(forgotten, attachment.ID)
 		}
 	}
@@ -42,6 +38,15 @@ func (a *Agent) forget(ctx context.Context, address netip.Addr) (forgotten []str
 		if part.Address == address {
 			delete(a.parts, part.ID())
 			forgotten = append(forgotten, part.String())
+		}
+	}
+	for _, t := range a.watchedNICs() {
+		for _, part := range a.unplacedParts(t) {
+			if part.Address == address && a.running == 0 {
+				part.IsAccepted = true
+				a.parts[part.ID()] = part
+				forgotten = append(forgotten, "that "+part.String()+" takes room")
+			}
 		}
 	}
 	return forgotten, nil

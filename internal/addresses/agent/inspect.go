@@ -24,12 +24,14 @@ func (a *Agent) Inspect(ctx context.Context) (*control.State, map[capture.Target
 		return a.State(), nil
 	}
 	var inspected control.State
+	var needs []roomNeed
 	err := a.runBetweenPasses(ctx, func() {
 		for _, t := range a.watchedNICs() {
 			if nic, isRead := shown[t]; isRead && nic.At.After(a.nics[t].At) {
 				a.useRead(t, nic)
 			}
 		}
+		needs = a.roomNeeds()
 		// The next pass repairs the drift, so a later state might not show it any more.
 		if inspected = *a.State(); a.passFailure == nil {
 			snapshot, _ := a.snapshot()
@@ -39,6 +41,7 @@ func (a *Agent) Inspect(ctx context.Context) (*control.State, map[capture.Target
 	if err != nil {
 		return a.State(), shown
 	}
+	inspected.PartsInTheWay = a.findPartsInTheWay(ctx, &inspected, needs)
 	return &inspected, shown
 }
 

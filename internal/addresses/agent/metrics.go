@@ -68,7 +68,7 @@ var (
 	holdsDesc    = prometheus.NewDesc(namespace+"_holder", "1 while this node is the holder of an address.", []string{"pool", "address", "domain"}, nil)
 	vrrpDesc     = prometheus.NewDesc(namespace+"_vrrp_master", "1 while this node is proven to be MASTER of a VRRP instance.", []string{"instance"}, nil)
 	rateDesc     = prometheus.NewDesc(namespace+"_pace", "How many calls per second may begin, of changes or of reads, while a provider throttles a profile.", []string{"provider_ref", "of"}, nil)
-	servedDesc   = prometheus.NewDesc(namespace+"_served", "1 while this node knows that a member has all addresses of a pool, and serves them.", []string{"pool", "domain"}, nil)
+	servedDesc   = prometheus.NewDesc(namespace+"_served", "1 while this node knows that a member has all addresses of a pool, and serves them. It is 0 while the pools of a service are apart.", []string{"pool", "domain"}, nil)
 	ableDesc     = prometheus.NewDesc(namespace+"_can_serve", "1 while this node could take the addresses of a pool and serve them, or is a replica beside a healthy primary (health.primaryOnly). A drained node, and the primary of a pool with health.replicasOnly, have 1 only while another standby could take over.", []string{"pool"}, nil)
 	flappingDesc = prometheus.NewDesc(namespace+"_flapping", "1 while the addresses of a pool keep moving because the service fails on each holder.", []string{"pool", "domain"}, nil)
 	cutDesc      = prometheus.NewDesc(namespace+"_holder_unreachable", "1 while the holder of a pool has stopped answering the probes of a member, although its agent is alive.", []string{"pool", "domain"}, nil)

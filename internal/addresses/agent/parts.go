@@ -58,7 +58,7 @@ func (a *Agent) unnamedTables(parts []memberPart) (tables []string) {
 func (a *Agent) followPart(named capture.Part, t capture.Target) {
 	nic := a.nics[t]
 	known, isKnown := a.parts[named.ID()]
-	named.IsPlaced = known.IsPlaced
+	named.IsPlaced, named.IsAccepted = known.IsPlaced, known.IsAccepted
 	switch {
 	case nic.At.IsZero():
 	case !isKnown:

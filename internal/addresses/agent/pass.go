@@ -19,6 +19,9 @@ func (a *Agent) runPass(ctx context.Context) (begun []*attempt, err error) {
 	if err := a.followRenames(ctx); err != nil {
 		return nil, err
 	}
+	if err := a.followListings(ctx); err != nil {
+		return nil, err
+	}
 	a.observeLAN()
 	a.probePeers(ctx)
 	a.recallOwnReport()

@@ -20,6 +20,7 @@ func (a *Agent) publishReport(ctx context.Context) error {
 	if a.hasRecalled {
 		r.Parts, r.Refusals = a.sortedParts(), a.sortedRefusals()
 	}
+	r.Attached = a.addressUses()
 	r.Asks, r.Answers = a.questionsAndAnswers()
 	var host netip.Addr
 	for p, m := range a.config.MembershipsOf(a.node) {

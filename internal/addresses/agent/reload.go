@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/config"
+	"github.com/tasuki-io/tasuki/internal/addresses/control"
 	"github.com/tasuki-io/tasuki/internal/addresses/kubernode"
 	"github.com/tasuki-io/tasuki/internal/addresses/outbound"
 	"github.com/tasuki-io/tasuki/internal/addresses/provider"
@@ -128,7 +129,7 @@ func (a *Agent) reloadConfig(ctx context.Context, files *configFiles, hup <-chan
 		}
 		if err != nil {
 			problems := problemsOf(err)
-			_ = a.runBetweenPasses(ctx, func() { a.configProblems = problems; a.publishState() })
+			_ = a.runBetweenPasses(ctx, func() { a.refuseConfig(files.reading, problems) })
 			a.announcer.log.Error("the configuration is refused, the old one stays in force", "problems", problems)
 			continue
 		}
@@ -142,6 +143,16 @@ func (a *Agent) reloadConfig(ctx context.Context, files *configFiles, hup <-chan
 			a.announcer.announceConfig(c, a.node)
 		}
 	}
+}
+
+// refuseConfig keeps the configuration in force, except that an explicit stop in the refused files counts.
+func (a *Agent) refuseConfig(refused config.Reading, problems []string) {
+	if stopped, isChanged := a.written.StoppedBy(refused); isChanged {
+		a.useConfig(stopped)
+		a.announcer.log.Warn("the refused files say to stop, and that counts until valid files are in force", "policy", control.SummarizePolicy(&stopped.Policy))
+	}
+	a.configProblems = problems
+	a.publishState()
 }
 
 // poolsOf returns the names of the pools that a node belongs to.

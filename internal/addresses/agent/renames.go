@@ -9,106 +9,103 @@ import (
 	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 )
 
-// Stored attachments follow a pool or a group that is renamed, and no address that is only used again. The Member records tell
-// the two apart: they say which pools a host had before its last change of the files.
+// Attachments are stored for one placement group, and retired ones for one pool. They follow both to a new name.
 
-// followRenames gives stored attachments to the new name of their pool or group. It comes before publishMembers, which overwrites the
-// evidence.
+// followRenames gives stored attachments to the new name of their group or pool. It comes before publishMembers, which overwrites the
+// evidence: the Member records say which pools a host had before its last change of the files.
 func (a *Agent) followRenames(ctx context.Context) error {
-	if len(a.attachments) == 0 {
-		return nil
-	}
-	for _, from := range a.unlistedKeysWithAttachments() {
-		for p, m := range a.config.MembershipsOf(a.node) {
-			to := capture.Key{Pool: p.Name, Address: from.Address, Domain: m.Domain()}
-			if !p.HasAddress(to.Address) || !a.isRenamed(from, to, p) {
+	for _, record := range a.attachedRecords() {
+		all := a.attachments[record]
+		for _, attachment := range all {
+			if attachment.IsOwed {
 				continue
 			}
-			record := claims.AttachmentsKey(to)
-			changed := a.attachments[record].Renamed(from.Pool, to.Pool)
-			if from.Domain != to.Domain {
-				changed = a.attachments[record].With(to.Pool, a.attachments.Of(from))
+			if name := a.newNameOf(attachment.Pool); name != "" {
+				all = all.Renamed(attachment.Pool, name)
 			}
-			if slices.Equal(changed, a.attachments[record]) {
-				continue
-			}
-			before := a.attachments.Of(to)
-			if err := a.replaceAttachments(ctx, record, changed); err != nil {
-				return err
-			}
-			a.announcer.announceAttachments(to, before, a.attachments.Of(to))
+		}
+		if err := a.replaceAttachments(ctx, record, all); err != nil {
+			return err
+		}
+		if err := a.followIntoOtherGroup(ctx, record); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// unlistedKeysWithAttachments returns the keys with stored attachments whose pool or group the files no longer have.
-func (a *Agent) unlistedKeysWithAttachments() []capture.Key {
-	listed := map[capture.Key]bool{} // without addresses
-	for i := range a.config.Pools {
-		for _, m := range a.config.Pools[i].Members {
-			listed[capture.Key{Pool: a.config.Pools[i].Name, Domain: m.Domain()}] = true
-		}
+// followIntoOtherGroup copies a record to the group that has its address now.
+func (a *Agent) followIntoOtherGroup(ctx context.Context, record capture.PoolMember) error {
+	if a.poolOfRecord(record) != "" {
+		return nil
 	}
-	keys := slices.DeleteFunc(slices.Collect(maps.Keys(a.storeState.Claims)), func(k capture.Key) bool {
-		return !k.Address.IsValid() || listed[capture.Key{Pool: k.Pool, Domain: k.Domain}] || len(a.attachments.Of(k)) == 0
-	})
-	slices.SortFunc(keys, capture.Key.Compare)
-	return keys
+	to, isFound := a.findInOtherGroup(record)
+	due := a.attachments[record].ListedIn(to.Pool, a.now()).In(to.Pool)
+	if !isFound || len(due) == 0 {
+		return nil
+	}
+	next := claims.AttachmentsKey(to)
+	return a.replaceAttachments(ctx, next, a.attachments[next].With(to.Pool, due))
 }
 
-// isRenamed reports whether one change of the files has turned an unlisted key into a key of the pool p.
-func (a *Agent) isRenamed(from, to capture.Key, p *capture.Pool) bool {
-	former, current := a.storeState.Claims[from], a.storeState.Claims[to]
-	if from.Domain != to.Domain { // another group may be in another network, so only the newest claim of a member counts
-		isOfMember := slices.ContainsFunc(p.Members, func(m capture.Member) bool {
-			return capture.Holder(m.Node) == former.Holder && m.Domain() == to.Domain
-		})
-		if !isOfMember || current.Epoch > former.Epoch || a.hasNewerClaim(from) {
-			return false
+// newNameOf returns the name that the last change of the files has given to a pool of this host, or "". That change has removed the pool,
+// and has added one with an address that was in use.
+func (a *Agent) newNameOf(former string) string {
+	wasListed := func(pool string) bool {
+		return a.storeState.Members[capture.PoolMember{Pool: pool, Node: a.node}].Config != ""
+	}
+	if !wasListed(former) || slices.ContainsFunc(a.config.Pools, func(p capture.Pool) bool { return p.Name == former }) {
+		return ""
+	}
+	for p := range a.config.MembershipsOf(a.node) {
+		if wasListed(p.Name) {
+			continue
+		}
+		for key, claim := range a.storeState.Claims {
+			if key.Pool == former && claim.Holder != capture.None && p.HasAddress(key.Address) && !a.hasRetired(key) {
+				return p.Name
+			}
 		}
 	}
-	if from.Pool == to.Pool {
-		return true
+	return ""
+}
+
+// hasRetired reports whether the address of a key has left its pool. Its claim does not tell that if the holder was dead at the time.
+func (a *Agent) hasRetired(k capture.Key) bool {
+	return slices.ContainsFunc(a.attachments[claims.AttachmentsKey(k)], func(at capture.Attachment) bool {
+		return at.Pool == k.Pool && !at.Retired.IsZero()
+	})
+}
+
+// findInOtherGroup returns the key that the address of a record has now, if its last holder has gone to another group with it. Any other
+// group may be in another network.
+func (a *Agent) findInOtherGroup(record capture.PoolMember) (to capture.Key, isFound bool) {
+	stored := claims.SplitAttachmentsKey(record)
+	var last capture.Claim
+	var lastKey capture.Key
+	for _, key := range slices.SortedFunc(maps.Keys(a.storeState.Claims), capture.Key.Compare) {
+		if claim := a.storeState.Claims[key]; claims.AttachmentsKey(key) == record && claim.Holder != capture.None && claim.Epoch > last.Epoch {
+			last, lastKey = claim, key
+		}
 	}
-	own, wasMember := a.storeState.Members[capture.PoolMember{Pool: from.Pool, Node: a.node}]
-	switch {
-	case a.storeState.Members[capture.PoolMember{Pool: to.Pool, Node: a.node}].Config != "": // both pools have existed side by side
-		return false
-	case wasMember && own.Config == "": // the old pool has retired before
-		return false
-	case current.Epoch > former.Epoch && current.Holder != former.Holder: // this host has missed what happened in between
-		return false
-	case former.Holder == capture.None: // the address has retired, unless the whole pool is drained
-		return !a.hasMemberLeft(from.Pool) && !a.holdsAnyAddress(from.Pool)
+	if last.Holder == capture.None || a.hasNewerClaim(lastKey) {
+		return to, false
 	}
-	return wasMember || !a.hasMemberLeft(from.Pool)
+	for p, m := range a.config.MembershipsOf(string(last.Holder)) {
+		to = capture.Key{Pool: p.Name, Address: stored.Address, Domain: m.Domain()}
+		current := a.storeState.Claims[to]
+		hasOldNameBack := p.Name == lastKey.Pool && current.Epoch < last.Epoch
+		if p.HasAddress(to.Address) && (current.Holder == capture.None || hasOldNameBack) {
+			return to, true
+		}
+	}
+	return to, false
 }
 
 // hasNewerClaim reports whether the address of a key was claimed later in another group of its pool.
 func (a *Agent) hasNewerClaim(k capture.Key) bool {
 	for other, claim := range a.storeState.Claims {
 		if other.Pool == k.Pool && other.Address == k.Address && claim.Epoch > a.storeState.Claims[k].Epoch {
-			return true
-		}
-	}
-	return false
-}
-
-// hasMemberLeft reports whether the files of a former member no longer have a pool.
-func (a *Agent) hasMemberLeft(pool string) bool {
-	for member, record := range a.storeState.Members {
-		if member.Pool == pool && record.Config == "" {
-			return true
-		}
-	}
-	return false
-}
-
-// holdsAnyAddress reports whether a pool has an address with a holder.
-func (a *Agent) holdsAnyAddress(pool string) bool {
-	for key, claim := range a.storeState.Claims {
-		if key.Pool == pool && claim.Holder != capture.None {
 			return true
 		}
 	}

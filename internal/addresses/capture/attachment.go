@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Attachment is a resource that leads traffic to an address, and that the provider forgets when the address leaves its NIC. On Azure,
@@ -16,10 +17,17 @@ type Attachment struct {
 	ID       string `json:"id"`
 	// IsMissing means that the provider has refused it, and the address has moved without it.
 	IsMissing bool `json:"missing,omitempty"`
-	// Pool is the pool in which the address had it. FormerPool is the name of that pool before its last rename, which some hosts may
-	// still use. Both are set only in the records of the claims store.
+
+	// The next fields are set only in the records of the claims store.
+
+	// Pool is the last pool in which the address had it. FormerPool is the pool before that one, or its name before a rename, which some
+	// hosts may still use.
 	Pool       string `json:"pool,omitempty"`
 	FormerPool string `json:"formerPool,omitempty"`
+	// IsOwed means that the address has been in a pool ever since it had the attachment. So it gets the attachment in any pool.
+	IsOwed bool `json:"owed,omitempty"`
+	// Retired is when the address has left every pool, by the wall clock of the host that noticed it (A-201).
+	Retired time.Time `json:"retired,omitzero"`
 }
 
 // ForgetsAttachments reports whether the provider leaves it to the agent to carry the attachments of an address.

@@ -67,7 +67,7 @@ func Decide(s *Snapshot, now time.Time) Decision {
 		related: map[Key][]Key{}, former: map[netip.Addr][]Key{}, held: map[netip.Addr]bool{}, mayHave: map[Target]bool{}, starting: map[Key]bool{},
 	}
 	d.Troubles, d.Replaces = map[Group]Trouble{}, map[Key]Holder{}
-	d.Urgent = map[Key]bool{}
+	d.Urgent, d.isFollowed = map[Key]bool{}, map[string]bool{}
 	isLocal := map[string]bool{} // pools whose addresses need no NIC that forwards
 	isListed := map[Key]bool{}   // without addresses
 	for i := range s.Pools {
@@ -92,6 +92,7 @@ func Decide(s *Snapshot, now time.Time) Decision {
 			d.decidePool(&s.Pools[i], m)
 		}
 	}
+	d.keepServicesMoving()
 	d.releaseUnlisted()
 	d.decideForwarding()
 	d.startActions()
@@ -113,6 +114,9 @@ type decider struct {
 	former   map[netip.Addr][]Key     // keys of pools and groups that were renamed or removed
 	held     map[netip.Addr]bool      // addresses that this host should have
 	mayHave  map[Target]bool          // NICs that may have an address for which they forward
+
+	// isFollowed has the pools whose move takes other pools of their service along.
+	isFollowed map[string]bool
 
 	candidates []candidate
 	starting   map[Key]bool // keys with an action that starts now
@@ -153,10 +157,16 @@ func (d *decider) newKeyState(k Key) *keyState {
 }
 
 // continueEpochs makes the epochs of the key continue above those of related keys, and above those that the address had under an old name
-//
+// or in another pool.
 func (d *decider) continueEpochs(k *keyState) {
 	for _, other := range d.former[k.key.Address] {
 		k.formerEpoch = max(k.formerEpoch, d.histories[other].Known.Epoch)
+	}
+	// At epoch 1, the holder of the new pool could not take the address from the holder of the old one.
+	for _, other := range d.keysOf[k.key.Address] {
+		if other.Pool != k.key.Pool && other.Domain == k.key.Domain {
+			k.formerEpoch = max(k.formerEpoch, d.histories[other].Known.Epoch)
+		}
 	}
 	for _, other := range d.related[k.key.idScope()] {
 		if other != k.key {

@@ -21,6 +21,7 @@ type Choice struct {
 type election struct {
 	*decider
 	pool   *Pool
+	home   string
 	target Target // of this host
 	keys   []*keyState
 	ranked []RankedMember
@@ -33,6 +34,9 @@ type election struct {
 	trouble Trouble
 
 	hasMissedAny bool // this host has failed to get one of the keys
+
+	// isAlone means that another pool asks what this one would do by itself, without regard to its service.
+	isAlone bool
 }
 
 // chooseHolders decides who should hold each key of a group after this pass.
@@ -77,7 +81,7 @@ func (d *decider) chooseHolders(g Group, keys []*keyState) {
 }
 
 func (d *decider) newElection(g Group, keys []*keyState) *election {
-	e := &election{decider: d, pool: keys[0].pool, target: d.targetOf(keys[0].member), keys: keys, since: d.now, trouble: d.LastTroubles[g]}
+	e := &election{decider: d, pool: keys[0].pool, home: g.Home, target: d.targetOf(keys[0].member), keys: keys, since: d.now, trouble: d.LastTroubles[g]}
 	e.ranked = RankMembers(e.pool, keys[0].key.Domain, g.Home, d.Absent)
 	counts := map[Holder]int{}
 	for _, k := range keys {
@@ -99,6 +103,7 @@ func (d *decider) newElection(g Group, keys []*keyState) *election {
 			e.others = append(e.others, m)
 		}
 	}
+	e.preferWholeService()
 	if before, ok := d.LastChoices[g]; ok && before.From == e.holder && before.To != before.From {
 		e.since = before.Since
 	}
@@ -108,8 +113,9 @@ func (d *decider) newElection(g Group, keys []*keyState) *election {
 }
 
 func (e *election) applyRules() (rule Rule, v *verdict) {
+	rules := holderRules()
 	for i := 0; v == nil; i++ { // the last rule always decides
-		rule, v = holderRules[i].name, holderRules[i].apply(e)
+		rule, v = rules[i].name, rules[i].apply(e)
 	}
 	return rule, v
 }

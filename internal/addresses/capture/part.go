@@ -15,6 +15,8 @@ type Part struct {
 	RouteTable string     `json:"routeTable,omitempty"`
 	// IsPlaced means that an agent has created it: that of this host, or one from which this host has taken it. Any other part stays.
 	IsPlaced bool `json:"placed,omitempty"`
+	// IsAccepted means that a person knows that the part will stay, and take room, when the pool no longer names it (A-202).
+	IsAccepted bool `json:"accepted,omitempty"`
 }
 
 // ID returns what identifies the part at the provider. A private address can go from one Elastic IP to another.

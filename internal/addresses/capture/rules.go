@@ -29,6 +29,7 @@ const (
 	ByNextTurn     Rule = "nextTurn"
 	ByAlreadyThere Rule = "alreadyThere"
 	ByWhole        Rule = "servesWhole"
+	ByService      Rule = "asOne"
 	ByRest         Rule = "resting"
 	ByPriority     Rule = "priority"
 	ByTogether     Rule = "together"
@@ -38,30 +39,35 @@ const (
 	ByMissingFirst Rule = "missingFirst"
 )
 
-// holderRules choose the holder of a pool in a cloud. The first one that returns a verdict decides.
-var holderRules = []struct {
+type holderRule struct {
 	name  Rule
 	apply func(*election) *verdict
-}{
-	{ByVacancy, fillVacancy},
-	{ByForce, releaseByForce},
-	{ByNoSuccessor, keepWithoutSuccessor},
-	{ByDrain, replaceDrained},
-	{ByRecovered, returnToRecovered},
-	{ByMayRecover, awaitRecovery},
-	{ByMayServe, keepSilentServer},
-	{ByDeath, replaceDead},
-	{ByMoving, finishMove},
-	{ByFirstHolder, keepFirstHolder},
-	{ByBetterOff, preferBetterOff},
-	{ByShutdown, replaceBeforeShutdown},
-	{ByNextTurn, passTurn},
-	{ByAlreadyThere, followAddress},
-	{ByWhole, preferWhole},
-	{ByRest, restAfterMoving},
-	{ByPriority, preferPriority},
-	{ByTogether, joinRelatedPools},
-	{ByStaying, (*election).keep},
+}
+
+// holderRules returns the rules that choose the holder of a pool in a cloud. The first one that returns a verdict decides.
+func holderRules() []holderRule {
+	return []holderRule{
+		{ByVacancy, fillVacancy},
+		{ByForce, releaseByForce},
+		{ByNoSuccessor, keepWithoutSuccessor},
+		{ByDrain, replaceDrained},
+		{ByRecovered, returnToRecovered},
+		{ByMayRecover, awaitRecovery},
+		{ByMayServe, keepSilentServer},
+		{ByDeath, replaceDead},
+		{ByMoving, finishMove},
+		{ByFirstHolder, keepFirstHolder},
+		{ByBetterOff, preferBetterOff},
+		{ByShutdown, replaceBeforeShutdown},
+		{ByNextTurn, passTurn},
+		{ByAlreadyThere, followAddress},
+		{ByWhole, preferWhole},
+		{ByService, moveWithService},
+		{ByRest, restAfterMoving},
+		{ByPriority, preferPriority},
+		{ByTogether, joinRelatedPools},
+		{ByStaying, (*election).keep},
+	}
 }
 
 // verdict is the holder that a rule has chosen, and how it gets the claim.

@@ -79,6 +79,11 @@ func TestRules(t *testing.T) {
 		{b: serves, with: func(s *scene, _ Key) { s.pools[0].Members[1].Priority, s.now = 1, s.now.Add(restAfterMove) }, rule: ByPriority, to: "a"},
 		{b: Report{Has: HasAll, Arrival: 1}, with: withOwnPool("shop", 0), rule: ByTogether, to: "b"},
 		{b: Report{Has: HasAll, Arrival: 1}, with: withOwnPool("shop", restAfterMove), rule: ByTogether, to: "a"},
+		{b: Report{Has: HasAll, Placed: true}, with: func(s *scene, k Key) {
+			withOwnPool("shop", 0)(s, k)
+			s.view.SetClaim(Key{"other", addr(9), k.Domain}, Claim{2, "b"}, s.now)
+			s.nics[nic], s.ofOther = NIC{At: s.now, Forwards: true}, map[string]Report{"b": {Has: HasAll, Placed: true, Leaving: true}}
+		}, rule: ByService, to: "a"},
 		{b: serves, with: withOwnPool("", restAfterMove), rule: ByStaying, to: "b"},
 		{b: Report{Has: HasAll, Arrival: -1}, with: withOwnPool("shop", restAfterMove), rule: ByStaying, to: "b"},
 		{b: Report{Has: HasAll, Lacks: true, CannotAttach: true}, rule: ByWhole, to: "a"},
@@ -95,7 +100,7 @@ func TestRules(t *testing.T) {
 			t.Errorf("case %d: %+v with %+v, want %s by %s", i, c, d.Plan.ClaimChanges, tt.to, tt.rule)
 		}
 	}
-	for _, r := range holderRules {
+	for _, r := range holderRules() {
 		if !seen[r.name] {
 			t.Errorf("no case for the rule %s", r.name)
 		}

@@ -20,6 +20,7 @@ type scene struct {
 	forced    map[string]bool
 	reach     map[string]Reach
 	reports   map[string]Report // of the other members of pool p
+	ofOther   map[string]Report // the same of the pool other
 	setbacks  map[Key]Setback
 	choices   map[Group]Choice
 	troubles  map[Group]Trouble
@@ -81,6 +82,9 @@ func (s *scene) snapshot() *Snapshot {
 			r.Service = BarHealth
 		}
 		reports[PoolMember{"p", node}] = r
+		if r, isSet := s.ofOther[node]; isSet {
+			reports[PoolMember{"other", node}] = r
+		}
 	}
 	own := reports[PoolMember{"p", "a"}]
 	snapshot := &Snapshot{

@@ -133,7 +133,9 @@ func (d *decider) whyNotRelease(c *candidate) Reason {
 		}
 		return Reason{}
 	}
-	if next := k.claim.Holder; next != None && d.decided[k.key] && !d.Absent.Unheard[string(next)] {
+	// The member that should hold the address may not have the files that list it yet.
+	next := cmp.Or(k.claim.Holder, k.wanted)
+	if next != None && d.decided[k.key] && !d.Absent.Unheard[string(next)] {
 		return Reason{Code: WaitTakeover}
 	}
 	until := k.since.Add(k.pool.Hold)

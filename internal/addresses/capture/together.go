@@ -54,7 +54,7 @@ func (p *servedPool) couldMoveTo(node string) bool {
 // joinRelatedPools chooses the holder of the pool that has stayed longest, or else the next one that could serve all pools of the service.
 // Each member comes to the same result, because the order is in the reports.
 func joinRelatedPools(e *election) *verdict {
-	if e.pool.Service == "" {
+	if e.pool.Service == "" || e.isAlone {
 		return nil
 	}
 	var related []servedPool

@@ -24,6 +24,17 @@ type Report struct {
 	Asks       map[string]int64          `json:"asks,omitempty"`       // a number for each node that has stopped answering probes
 	Answers    map[string]int64          `json:"answers,omitempty"`    // the numbers that other nodes have asked this one
 	Probes     map[string]capture.Reach  `json:"probes,omitempty"`     // the results of its probes, as far as they show a problem
+
+	// Attached says what the node has to do with each address that has stored attachments, by the Node of its AttachmentsKey (A-201).
+	Attached map[string]AddressUse `json:"attached,omitempty"`
+}
+
+// AddressUse is what one node has to do with an address.
+type AddressUse struct {
+	// Pool lists the address in the files of the node. It is empty if none does.
+	Pool string `json:"pool,omitempty"`
+	// Releases means that no pool lists the address, and that the node still has to release it.
+	Releases bool `json:"releases,omitempty"`
 }
 
 const reportPool = "_report"
@@ -49,7 +60,7 @@ func ReportDigest(digest string) string { return cmp.Or(digest, "unknown") }
 func (r *Report) Equal(o *Report) bool {
 	return r.Host == o.Host && maps.EqualFunc(r.Pools, o.Pools, capture.Report.Equal) && maps.Equal(r.Asks, o.Asks) && maps.Equal(r.Answers, o.Answers) &&
 		maps.Equal(r.Probes, o.Probes) && slices.Equal(r.FormerNICs, o.FormerNICs) && slices.Equal(r.Parts, o.Parts) &&
-		slices.Equal(r.Refusals, o.Refusals)
+		slices.Equal(r.Refusals, o.Refusals) && maps.Equal(r.Attached, o.Attached)
 }
 
 // ParseReport is the reverse of Record. It returns nil if the record has no valid report. Unknown fields are ignored.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
+	"github.com/tasuki-io/tasuki/internal/addresses/claims"
 	"github.com/tasuki-io/tasuki/internal/addresses/journal"
 	"github.com/tasuki-io/tasuki/internal/addresses/vrrp"
 )
@@ -106,6 +107,9 @@ type Explanation struct {
 	VRRP *VRRP `json:"vrrp,omitempty"`
 	// Shown is what the provider last showed of the NIC of this node.
 	Shown *Shown `json:"shown,omitempty"`
+	// Attachments are those that the claims store keeps for an address on Azure. An address that is in no pool is explained only while
+	// it has some, with an empty Pool.
+	Attachments []Attachment `json:"attachments,omitempty"`
 }
 
 // Member is a member of a pool, and why it cannot hold an address.
@@ -188,9 +192,14 @@ func (s *State) Explain(addr netip.Addr, rows []journal.Row, now time.Time) (lis
 	for p, m := range s.Config.MembershipsOf(s.Node) {
 		for i := range p.Addresses {
 			if p.Addresses[i].Addr == addr {
-				list = append(list, s.explainAddress(p, m, &p.Addresses[i], open, rows))
+				e := s.explainAddress(p, m, &p.Addresses[i], open, rows)
+				e.Attachments = describeAttachments(s.Attachments[claims.AttachmentsKey(keyOf(p, m, &p.Addresses[i]))], now)
+				list = append(list, e)
 			}
 		}
+	}
+	if len(list) == 0 {
+		list = s.explainRetired(addr, now)
 	}
 	if len(list) == 0 {
 		return nil, fmt.Errorf("address %s is in no pool of node %s: `tasuki-agent status` shows those that are", addr, s.Node)

@@ -52,13 +52,13 @@ const (
 	// AttachmentMissing means that an address on Azure has moved without its public IP address, a backend pool or a NAT rule. Remedy: See
 	// docs/addresses/runbook.md#an-attachment-is-missing.
 	AttachmentMissing capture.Code = "attachmentMissing"
-	// AttachmentForeign means that an address on Azure still has an attachment from another pool, which the next move detaches. Remedy: See
-	// docs/addresses/runbook.md#an-attachment-belongs-to-another-pool.
-	AttachmentForeign capture.Code = "attachmentForeign"
 	// PartStays means that no pool names a route or a private address any more. It stays, because it was there before tasuki, or the
 	// record of who created it is lost. Remedy: Remove it if nothing needs it. Then run `tasuki-agent forget ADDRESS` on
 	// this host.
 	PartStays capture.Code = "partStays"
+	// PartTakesRoom means that the agent would not remove a private address of an Elastic IP, and that the NIC may have no room for another
+	// one in its place. Remedy: See docs/addresses/zones.md#a-private-address-takes-room.
+	PartTakesRoom capture.Code = "partTakesRoom"
 	// InNoPool means that no member has the name of this host. Remedy: Correct `--node` or the pool.
 	InNoPool capture.Code = "inNoPool"
 	// CommandFails means that a program is missing, or `onAcquire` or `onRelease` failed. Remedy: Correct it. A restart of the agent runs

@@ -27,6 +27,7 @@ var RuleMeanings = map[capture.Rule]string{
 	capture.ByNextTurn:     "the provider has refused several members, so they try in turn",
 	capture.ByAlreadyThere: "another member had the address before tasuki came",
 	capture.ByWhole:        "the provider refuses an attachment to the holder, and another member could attach it",
+	capture.ByService:      "the pools of a service move as one: this one goes or stays with another one",
 	capture.ByRest:         "a member with a better priority waits, because the last move is recent",
 	capture.ByPriority:     "another member has a better priority",
 	capture.ByTogether:     "another pool of the same service is on another host, so this one joins it when the last move is no longer recent",

@@ -71,9 +71,38 @@ func (s *State) FindOutages(p *capture.Pool, m *capture.Member) (outages []Reaso
 				outages = append(outages, why)
 				break
 			}
+			if why, isApart := s.whyApart(&g); isApart {
+				outages = append(outages, why)
+				break
+			}
 		}
 	}
 	return outages
+}
+
+// whyApart describes a group whose host lacks another pool of its service. Clients that need both get no answer.
+func (s *State) whyApart(g *group) (r Reason, isApart bool) {
+	if g.pool.Service == "" {
+		return r, false
+	}
+	for p, m := range s.Config.MembershipsOf(s.Node) {
+		if p.Service != g.pool.Service || p.Name == g.pool.Name {
+			continue
+		}
+		for _, other := range s.groupsOf(p, m) {
+			if other.home != g.home || other.server() == g.server() || other.holders[0] == capture.None {
+				continue
+			}
+			detail := fmt.Sprintf("clients may not be served: the service %s is apart, with MobilityPool %s on %s and %s on %s", p.Service, g.pool.Name, g.server(), p.Name, other.server())
+			for _, choice := range []capture.Choice{g.choice, other.choice} {
+				if choice.Rule == capture.ByTogether || choice.To != choice.From {
+					return newReason(ServiceUnknown, detail, fmt.Sprintf("brings the pools together (rule %s)", choice.Rule), choice.To.String(), choice.Until), true
+				}
+			}
+			return newReason(ServiceUnknown, detail, "repair what doctor names on either host, so that one member can serve all pools of the service", ByPerson, time.Time{}), true
+		}
+	}
+	return r, false
 }
 
 func (g *group) domain() capture.Domain { return g.ranked[0].Domain() }
@@ -200,7 +229,6 @@ func (s *State) findPoolProblems(p *capture.Pool, m *capture.Member) (findings [
 		}
 	}
 	findings = append(findings, s.describeMissingAttachments(p, m)...)
-	findings = append(findings, s.describeForeignAttachments(p, m)...)
 	findings = append(findings, s.describeMissingStandby(p, m)...)
 	return append(findings, s.findUnfitMembers(p, m)...)
 }

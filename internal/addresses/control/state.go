@@ -35,6 +35,8 @@ type State struct {
 	Attachments    claims.AttachmentRecords
 	// StayingParts are those that no pool names any more, and that this host does not remove.
 	StayingParts []capture.Part
+	// PartsInTheWay are private addresses that this host has not placed, on a NIC without room to replace them. Only Inspect sets them.
+	PartsInTheWay []capture.Part
 	// MemberParts has the parts that each member reports.
 	MemberParts map[string][]capture.Part
 	// Unproven has the pools whose takeover check has had no answer yet.

@@ -103,8 +103,6 @@ type Change struct {
 	// to SaveAttachments before it removes the address from a NIC, and when it leaves one out.
 	Attachments     []capture.Attachment
 	SaveAttachments func(context.Context, []capture.Attachment) error
-	// ForeignAttachments belong to other pools that have had the address. A move leaves them behind, so they cannot stop it.
-	ForeignAttachments []capture.Attachment
 	// IsUrgent means that no other host serves the address. So an assign may leave out an attachment that the provider refuses.
 	IsUrgent bool
 

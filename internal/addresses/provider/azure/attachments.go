@@ -97,7 +97,7 @@ func (n *nic) attachmentsByAddress() map[netip.Addr][]capture.Attachment {
 // attachmentsToCarry returns what a move of the address of the session takes along from a NIC.
 func (s *session) attachmentsToCarry(from *nic) []capture.Attachment {
 	config, _ := from.configOf(s.Address)
-	return capture.WithoutAttachments(config.attached, s.ForeignAttachments)
+	return config.attached
 }
 
 // saveAttachmentsOn stores what the address of the session has on a NIC. It comes before each write that removes the address.

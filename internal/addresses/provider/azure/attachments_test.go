@@ -286,17 +286,3 @@ func TestPolicyAgainstPublicAddressesKeepsNoAddressDown(t *testing.T) {
 	h.Want(h.assign(mobile, urgent), provider.OutcomeDone)
 	h.wantAttached("nic-a", 1, h.pools...)
 }
-
-// this host may not join the public address, but it belongs to another pool anyway.
-func TestForeignAttachmentStopsNoMove(t *testing.T) {
-	h := newAttachedHost(t)
-	h.InjectFault(fakes.Rule{
-		Match: func(c fakes.Call) bool { return c.IsChange() && strings.Contains(c.Body, h.public) },
-		Fault: fakes.Fault{Status: 403, Code: "LinkedAuthorizationFailed", Message: "it may not perform action(s) '" + joinPublicIP + "' on '" + h.public + "'"},
-	})
-	foreign := []capture.Attachment{{Kind: "publicIPAddress", ID: h.public}}
-	h.Want(h.assign(mobile, func(c *provider.Change) {
-		c.ForeignAttachments, c.Attachments = foreign, capture.WithoutAttachments(c.Attachments, foreign)
-	}), provider.OutcomeDone)
-	h.wantAttached("nic-a", 0, h.pools...)
-}
