@@ -42,25 +42,23 @@ func TestPublicAddressInUseFollowsIntoAnotherPool(t *testing.T) {
 		p.moveToB()
 		return p
 	}
-	expectBothToFollow := func(p attachedPair) {
-		p.says(p.b, "doctor", "nothing is wrong|attachmentForeign")
-		p.b.Command("drain", "b", "--wait")
-		p.expectWholeOn(p.a)
-		p.WaitForHolder(p.a)
-	}
 	t.Run("merged", func(t *testing.T) {
 		p := begin(t)
 		p.configure(p.poolOf(0, 2), p.Hosts...)
 		p.says(p.b, "explain "+p.lastAddress().String(), "in MobilityPool web(?s:.*)State +held")
-		expectBothToFollow(p)
+		p.says(p.b, "doctor", "nothing is wrong")
+		p.b.Command("drain", "b", "--wait")
+		p.expectWholeOn(p.a)
+		p.WaitForHolder(p.a)
 		p.says(p.a, "explain "+p.lastAddress().String(), "public-1, brought from MobilityPool api")
 		p.logs("brings an attachment into another pool.*public-1")
 	})
 	t.Run("swapped", func(t *testing.T) {
 		p := begin(t)
 		p.configureTwo(p.poolOf(1, 2), "api", p.poolOf(0, 1))
-		p.says(p.b, "explain "+p.lastAddress().String(), "in MobilityPool web(?s:.*)State +held")
-		expectBothToFollow(p)
+		// Neither pool keeps an address, so both begin on the first member.
+		p.expectWholeOn(p.a)
+		p.WaitForHolder(p.a)
 	})
 	t.Run("split, and the holder is deleted with its NIC", func(t *testing.T) {
 		p := beginAttachedPair(t)
