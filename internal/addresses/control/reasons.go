@@ -56,7 +56,7 @@ const (
 	// record of who created it is lost. Remedy: Remove it if nothing needs it. Then run `tasuki-agent forget ADDRESS` on
 	// this host.
 	PartStays capture.Code = "partStays"
-	// PartTakesRoom means that the agent would not remove a private address of an Elastic IP, and that the NIC may have no room for another
+	// PartTakesRoom means that the agent would not remove a private address of an Elastic IP, and the NIC may have no room for another
 	// one in its place. Remedy: See docs/addresses/zones.md#a-private-address-takes-room.
 	PartTakesRoom capture.Code = "partTakesRoom"
 	// InNoPool means that no member has the name of this host. Remedy: Correct `--node` or the pool.
