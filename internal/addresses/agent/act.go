@@ -99,6 +99,10 @@ type attempt struct {
 
 	// retiresAddress means that no pool listed the address when the attempt began.
 	retiresAddress bool
+	// isUnlistedHere means that the files of this host did not list it.
+	isUnlistedHere bool
+	// pools are those of the files when it began.
+	pools []capture.Pool
 
 	partsOfOthers []memberPart   // of its address, when it began
 	placed        []capture.Part // by its calls
@@ -153,6 +157,7 @@ func (a *Agent) beginAttempt(ctx context.Context, planned capture.Action) (*atte
 		agent: a, action: action, profile: a.config.ProfileOf(action.Target), change: change, untouched: untouched,
 		proxy: a.proxyEntryOf(&action), expectsRoom: action.Verb == capture.Assign && a.isMakingRoom(action.Target),
 		partsOfOthers: partsOfOthers, retiresAddress: action.ForgetsAttachments() && !a.isInAnyPool(claims.AttachmentsKey(action.Key)),
+		isUnlistedHere: action.ForgetsAttachments() && a.poolOfRecord(claims.AttachmentsKey(action.Key)) == "", pools: a.config.Pools,
 	}, nil
 }
 

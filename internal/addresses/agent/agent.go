@@ -116,8 +116,10 @@ type Agent struct {
 	reports     map[string]storedReport
 	memberNICs  []capture.MemberNIC
 	attachments claims.AttachmentRecords
-	reach       map[string]capture.Reach
-	questions   map[string]*question
+	// attachmentsOfOthers are those of other networks in the same records.
+	attachmentsOfOthers claims.AttachmentRecords
+	reach               map[string]capture.Reach
+	questions           map[string]*question
 }
 
 func newAgent(node string, c *config.Config, store claims.Store, j Journal, open func(provider.Profile) provider.Provider, announcer *announcer) *Agent {

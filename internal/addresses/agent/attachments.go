@@ -17,12 +17,17 @@ import (
 // one still counts.
 func (a *Agent) learnAttachments(records map[capture.PoolMember]claims.Member) map[capture.PoolMember]claims.Member {
 	stored := claims.AttachmentRecords{}
+	a.attachmentsOfOthers = claims.AttachmentRecords{}
 	rest := make(map[capture.PoolMember]claims.Member, len(records))
 	for key, record := range records {
 		if !claims.IsAttachmentsKey(key) {
 			rest[key] = record
-		} else if all, isValid := claims.ParseAttachments(record); isValid && !slices.Equal(all, a.attachments[key]) {
-			stored[key] = all
+		} else if all, isValid := claims.ParseAttachments(record); isValid {
+			own, others := splitByNetwork(all, a.config.Pools, records)
+			a.attachmentsOfOthers[key] = others
+			if !slices.Equal(own, a.attachments[key]) {
+				stored[key] = own
+			}
 		}
 	}
 	a.useAttachments(stored)
@@ -72,7 +77,7 @@ func (a *Agent) replaceAttachments(ctx context.Context, record capture.PoolMembe
 	if slices.Equal(all, a.attachments[record]) {
 		return nil
 	}
-	if err := a.saveAttachments(ctx, record, a.attachments[record], all); err != nil {
+	if err := a.saveAttachments(ctx, record, a.attachments[record], all, a.attachmentsOfOthers[record]); err != nil {
 		return err
 	}
 	a.useAttachments(claims.AttachmentRecords{record: all})
@@ -95,11 +100,9 @@ func (a *Agent) publishAttachments(ctx context.Context) error {
 				continue
 			}
 			all := capture.UpdateAttachments(a.attachments.Of(key), shown)
-			if slices.Equal(all, a.attachments.Of(key)) {
-				continue
-			}
 			record := claims.AttachmentsKey(key)
-			if err := a.saveAttachments(ctx, record, a.attachments[record], a.attachments[record].With(key.Pool, all)); err != nil {
+			before := a.attachments[record]
+			if err := a.saveAttachments(ctx, record, before, before.With(key.Pool, all), a.attachmentsOfOthers[record]); err != nil {
 				return err
 			}
 		}
@@ -107,12 +110,13 @@ func (a *Agent) publishAttachments(ctx context.Context) error {
 	return nil
 }
 
-// saveAttachments replaces the record of an address if its attachments have changed. Any goroutine may call this.
-func (a *Agent) saveAttachments(ctx context.Context, record capture.PoolMember, before, changed claims.Attachments) error {
+// saveAttachments replaces the record of an address if its attachments have changed. It keeps those of other networks.
+// Any goroutine may call this.
+func (a *Agent) saveAttachments(ctx context.Context, record capture.PoolMember, before, changed, ofOthers claims.Attachments) error {
 	if slices.Equal(changed, before) {
 		return nil
 	}
-	if err := a.store.SetMember(ctx, record, claims.AttachmentsRecord(changed)); err != nil {
+	if err := a.store.SetMember(ctx, record, claims.AttachmentsRecord(slices.Concat(changed, ofOthers))); err != nil {
 		return fmt.Errorf("write what is attached to %s to the claims store: %w", record.Node, err)
 	}
 	a.announcer.announceAttachments(record, before, changed)
@@ -153,20 +157,24 @@ func (t *attempt) readAttachments(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the claims store did not say what is attached to %s: %w", key.Address, err)
 	}
-	stored, isStored := claims.ParseAttachments(state.Members[claims.AttachmentsKey(key)])
+	whole, isStored := claims.ParseAttachments(state.Members[claims.AttachmentsKey(key)])
+	stored, ofOthers := splitByNetwork(whole, t.pools, state.Members)
 	// Attachments without a pool are newer than the last pass, so they come from this move.
-	record := claims.Attachments(stored).AdoptedBy(key.Pool)
+	record := stored.AdoptedBy(key.Pool)
 	// The attachments may have retired since the last pass. A release must still know the missing ones, and an assignment gets them back.
 	if isStored {
 		t.change.Attachments = record.ListedIn(key.Pool, t.agent.now()).In(key.Pool)
 	}
 	t.change.SaveAttachments = func(ctx context.Context, all []capture.Attachment) error {
 		changed := record.ListedIn(key.Pool, t.agent.now()).With(key.Pool, all)
-		// The attachments retire in the same write, because no agent may live to see the end of this release.
-		if t.retiresAddress {
+		switch {
+		case t.retiresAddress:
+			// The attachments retire in the same write, because no agent may live to see the end of this release.
 			changed = record.RetiredWith(key.Pool, all, t.agent.now())
+		case t.isUnlistedHere:
+			changed = changed.Released()
 		}
-		err := t.agent.saveAttachments(ctx, claims.AttachmentsKey(key), stored, changed)
+		err := t.agent.saveAttachments(ctx, claims.AttachmentsKey(key), stored, changed, ofOthers)
 		if err == nil && t.action.Verb == capture.Unassign {
 			t.agent.announcer.announceCarried(t.action, all)
 		}

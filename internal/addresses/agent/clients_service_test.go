@@ -58,7 +58,8 @@ func stopSecond(h *clientHost, by int) {
 	h.wake()
 }
 
-// serviceEvents hit the second pool, or the whole holder. If a standby can serve both pools, isOneStep says that they must not part.
+// serviceEvents hit the second pool, or the whole holder. If a standby can serve both pools, isOneStep says that they part for
+// no longer than one write takes.
 var serviceEvents = []struct {
 	name      string
 	isOneStep bool
@@ -135,7 +136,7 @@ func simulateService(st *simStage, seed uint64, read bool) *sim {
 		w.breaks("law 9, moves: %s, and the first pool has moved %d times", event.name, w.firstMove)
 	}
 	w.watch(7 * time.Minute)
-	if event.isOneStep && hasSuccessor && w.apart > time.Second {
+	if event.isOneStep && hasSuccessor && w.apart > time.Duration(w.firstMove)*(w.writeTime+time.Second)+time.Second {
 		w.breaks("law 9, one step: %s, and the pools were apart for %s", event.name, w.apart)
 	}
 	w.change(standby, fault.change, -1)
@@ -157,4 +158,30 @@ func TestSimulationOfAService(t *testing.T) {
 		must = append(must, fault.name)
 	}
 	runSchedules(t, simulateService, 120, must)
+}
+
+// The standby is refused the failed pool, although its takeover check has passed. The service must work again when its holder does.
+func TestHealthyPoolWaitsForTheFailedOne(t *testing.T) {
+	for _, refusal := range []provider.Outcome{provider.OutcomePermanent, provider.OutcomeTaken, provider.OutcomeRetry, provider.OutcomeUnknown} {
+		st := newSimStage()
+		w := &serviceWorld{clientWorld: newClientWorld(1)}
+		w.passive, w.toSite, w.twoWrites, w.firewall = false, false, false, false
+		w.service, w.secondPool, w.inFirstPool = "firewall", "q", 1
+		w.checksTakeovers = refusal != provider.OutcomePermanent
+		w.config.addresses = []netip.Addr{simAddr(1), simAddr(2)}
+		clear(w.config.priority)
+		st.enter(w.sim)
+		w.start()
+		w.mayMove = true
+		for _, standby := range w.standbys() {
+			standby.refusals = map[netip.Addr]provider.Outcome{simAddr(2): refusal}
+		}
+		w.lasts(w.holder(), stopSecond, time.Minute)
+		w.watch(10 * time.Minute)
+		if w.firstMove > 0 || w.down > time.Minute+time.Second {
+			t.Errorf("%s: the healthy pool has moved %d times, and a fault of a minute has cost %s", refusal, w.firstMove, w.down)
+		}
+		w.leave()
+		st.close()
+	}
 }

@@ -67,6 +67,9 @@ func (a *Agent) followPart(named capture.Part, t capture.Target) {
 		}
 	case nic.ShowsPart(named), (known.IsPlaced || known.IsRoute()) && a.view.MayHaveAddress(known.Address):
 		a.parts[named.ID()] = named
+	case known.IsPlaced && a.isHolderOf(named.Address):
+		// The part goes from one Elastic IP to another, which has not arrived yet.
+		a.parts[named.ID()] = named
 	default:
 		delete(a.parts, named.ID())
 	}
@@ -179,6 +182,16 @@ func (a *Agent) formerPrivateAddress(address netip.Addr) netip.Addr {
 func (a *Agent) hasAnyHolder(address netip.Addr) bool {
 	for key := range a.claimed {
 		if key.Address == address && a.view.CurrentClaim(key).Holder != capture.None {
+			return true
+		}
+	}
+	return false
+}
+
+// isHolderOf reports whether a claim gives an address to this host.
+func (a *Agent) isHolderOf(address netip.Addr) bool {
+	for key := range a.claimed {
+		if key.Address == address && a.view.CurrentClaim(key).Holder == capture.Holder(a.node) {
 			return true
 		}
 	}

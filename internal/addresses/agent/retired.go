@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/tasuki-io/tasuki/internal/addresses/capture"
@@ -18,13 +19,11 @@ func (a *Agent) followListings(ctx context.Context) error {
 		all := a.attachments[record].WithoutEnded(a.now())
 		pool, others := a.poolOfRecord(record), a.poolsOfOthers(record)
 		switch {
-		case pool != "":
-			all = all.ListedIn(pool, a.now())
+		case slices.ContainsFunc(others, func(other string) bool { return other != pool }):
 			// Hosts whose files differ would otherwise write their own pools in turns.
-			if !slices.ContainsFunc(others, func(other string) bool { return other != pool }) {
-				all = all.BroughtInto(pool)
-			}
-		case len(others) == 0 && a.knowsPoolOf(all):
+		case pool != "":
+			all = all.ListedIn(pool, a.now()).BroughtInto(pool)
+		case a.knowsPoolOf(all):
 			all = all.Unlisted(a.now())
 		}
 		if err := a.replaceAttachments(ctx, record, all); err != nil {
@@ -96,12 +95,21 @@ func (a *Agent) addressUses() map[string]claims.AddressUse {
 	return uses
 }
 
-// whoReleases returns a live host that still has to release the address of a record, although none of its pools lists it. It returns ""
-// if there is none.
+// whoReleases returns a host that still has to release the address of a record, or "". A dead holder counts, too: its NIC still has the
+// attachments, and they would follow the address into its next pool.
 func (a *Agent) whoReleases(record capture.PoolMember) string {
-	for _, node := range a.storeState.Alive {
+	for _, node := range slices.Sorted(maps.Keys(a.reports)) {
 		if a.reports[node].Attached[record.Node].Releases {
 			return node
+		}
+	}
+	if a.isInAnyPool(record) {
+		return ""
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(a.storeState.Claims), capture.Key.Compare) {
+		holder := a.storeState.Claims[key].Holder
+		if claims.AttachmentsKey(key) == record && holder != capture.None && !slices.Contains(a.storeState.Alive, string(holder)) {
+			return string(holder)
 		}
 	}
 	return ""

@@ -67,7 +67,7 @@ func Decide(s *Snapshot, now time.Time) Decision {
 		related: map[Key][]Key{}, former: map[netip.Addr][]Key{}, held: map[netip.Addr]bool{}, mayHave: map[Target]bool{}, starting: map[Key]bool{},
 	}
 	d.Troubles, d.Replaces = map[Group]Trouble{}, map[Key]Holder{}
-	d.Urgent, d.isFollowed = map[Key]bool{}, map[string]bool{}
+	d.Urgent = map[Key]bool{}
 	isLocal := map[string]bool{} // pools whose addresses need no NIC that forwards
 	isListed := map[Key]bool{}   // without addresses
 	for i := range s.Pools {
@@ -92,7 +92,6 @@ func Decide(s *Snapshot, now time.Time) Decision {
 			d.decidePool(&s.Pools[i], m)
 		}
 	}
-	d.keepServicesMoving()
 	d.releaseUnlisted()
 	d.decideForwarding()
 	d.startActions()
@@ -114,9 +113,6 @@ type decider struct {
 	former   map[netip.Addr][]Key     // keys of pools and groups that were renamed or removed
 	held     map[netip.Addr]bool      // addresses that this host should have
 	mayHave  map[Target]bool          // NICs that may have an address for which they forward
-
-	// isFollowed has the pools whose move takes other pools of their service along.
-	isFollowed map[string]bool
 
 	candidates []candidate
 	starting   map[Key]bool // keys with an action that starts now

@@ -8,7 +8,7 @@
 //   - rules.go: who should hold the addresses of a pool; holder.go applies these rules
 //   - price.go: when a fault of the holder is worth a move; rival.go: when it is no switchover
 //   - partial.go: what happens to an address that the holder cannot get
-//   - service.go: when the pools of a service move as one; together.go: when they meet again
+//   - service.go: when a pool follows another one of its service; together.go: when they meet again
 //   - attachment.go: what happens to an address that lacks an attachment
 //   - claim.go: when the epoch rises
 //   - gate.go: which actions are stale

@@ -81,8 +81,7 @@ func TestRules(t *testing.T) {
 		{b: Report{Has: HasAll, Arrival: 1}, with: withOwnPool("shop", restAfterMove), rule: ByTogether, to: "a"},
 		{b: Report{Has: HasAll, Placed: true}, with: func(s *scene, k Key) {
 			withOwnPool("shop", 0)(s, k)
-			s.view.SetClaim(Key{"other", addr(9), k.Domain}, Claim{2, "b"}, s.now)
-			s.nics[nic], s.ofOther = NIC{At: s.now, Forwards: true}, map[string]Report{"b": {Has: HasAll, Placed: true, Leaving: true}}
+			s.ofOther = map[string]Report{"b": {Has: HasNone, Leaving: true}}
 		}, rule: ByService, to: "a"},
 		{b: serves, with: withOwnPool("", restAfterMove), rule: ByStaying, to: "b"},
 		{b: Report{Has: HasAll, Arrival: -1}, with: withOwnPool("shop", restAfterMove), rule: ByStaying, to: "b"},

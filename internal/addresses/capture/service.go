@@ -2,8 +2,8 @@ package capture
 
 import "slices"
 
-// A firewall serves nobody while its pools are on two hosts. So the pools of a service leave a host in one step, if the next host can
-// serve all of them.
+// A firewall serves nobody while its pools are on two hosts. So the pools of a service choose the same next host, and a healthy pool
+// follows a failed one as soon as that has arrived.
 
 // otherElections returns an election for each other group of the service on this host.
 func (e *election) otherElections() (others []*election) {
@@ -61,7 +61,7 @@ func (e *election) preferWholeService() {
 	slices.SortStableFunc(e.others, func(a, b RankedMember) int { return trueFirst(isWhole[a.Node], isWhole[b.Node]) })
 }
 
-// moveWithService lets a pool leave its holder together with another pool of its service. A better priority moves all of them, or none.
+// moveWithService lets a pool follow another pool of its service. A better priority moves all of them, or none.
 func moveWithService(e *election) *verdict {
 	if e.pool.Service == "" || e.isAlone || e.current.Has != HasAll {
 		return nil
@@ -70,17 +70,21 @@ func moveWithService(e *election) *verdict {
 	for _, other := range e.otherElections() {
 		rule, v := other.applyRules()
 		switch {
-		case !other.hasOneHolder(), !e.Absent.Reports[PoolMember{other.pool.Name, string(e.holder)}].Placed:
-			// A new pool, and a try for a missing address, take nothing from this holder.
+		case !other.hasOneHolder():
+			// A try for a missing address takes nothing from this holder.
+		case other.holder != e.holder:
+			if v.holder == other.holder && other.hasArrivedFrom(e.holder) && e.servesWholeService(string(other.holder)) {
+				return &verdict{holder: other.holder}
+			}
+			if v.holder == e.holder {
+				staying = &verdict{holder: e.holder, until: v.until, optional: true}
+			}
+		case !e.Absent.Reports[PoolMember{other.pool.Name, string(e.holder)}].Placed:
+			// A new pool keeps no other pool on this holder.
 		case rule == ByPriority && e.servesWholeService(string(v.holder)):
 			// This pool has the same priorities, so its own rules choose that member, too.
 		case rule == ByPriority, v.holder == e.holder:
 			staying = &verdict{holder: e.holder, until: v.until, optional: true}
-		case other.holder != e.holder && (rule != ByMoving || !other.lead.Since.After(e.lead.Since)):
-			// That move has ended, or this pool has moved since it began. So joinRelatedPools decides.
-		case e.servesWholeService(string(v.holder)):
-			e.isFollowed[other.pool.Name] = true
-			return &verdict{holder: v.holder, optional: v.optional && rule != ByMoving}
 		}
 	}
 	if preferPriority(e) == nil {
@@ -93,11 +97,9 @@ func (e *election) hasOneHolder() bool {
 	return !slices.ContainsFunc(e.keys, func(k *keyState) bool { return e.lastHolder(k) != e.holder })
 }
 
-// keepServicesMoving ends the last look at a failed holder for the pools that others follow. They would go without it.
-func (d *decider) keepServicesMoving() {
-	for key := range d.Replaces {
-		if d.isFollowed[key.Pool] {
-			delete(d.Replaces, key)
-		}
-	}
+// hasArrivedFrom reports whether the holder has the whole pool, and a former holder reports that it cannot serve the pool. If a healthy pool
+// left before that evidence, the provider could refuse the failed one, and the service would be apart although its old host has recovered.
+func (e *election) hasArrivedFrom(former Holder) bool {
+	hasArrived := e.current != nil && e.current.Has == HasAll
+	return hasArrived && slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == former && m.Has != HasUntold && !m.isFit() })
 }

@@ -50,8 +50,7 @@ func belongsTo(a capture.Attachment, pool string) bool {
 	return a.Pool == pool || (a.FormerPool == pool && pool != NoPool)
 }
 
-// isDueIn reports whether an address gets an attachment in a pool. One that is neither owed nor retired comes from an earlier release,
-// which kept attachments for their own pool only.
+// isDueIn reports whether an address gets an attachment in a pool. One that is neither owed nor retired is kept for its own pool only.
 func isDueIn(a capture.Attachment, pool string) bool {
 	return (a.IsOwed && pool != NoPool) || (a.Retired.IsZero() && belongsTo(a, pool))
 }
@@ -90,8 +89,10 @@ func (all Attachments) With(pool string, list []capture.Attachment) Attachments 
 	return changed
 }
 
-// ListedIn returns the record of an address that a pool lists now. The attachments that have retired from this pool are owed again. One
+// ListedIn returns the record of an address that a pool lists now. The attachments that have retired from this pool return to it. One
 // whose place another attachment has taken ends.
+//
+// The files of this host may be old. So a listing lets no attachment go to another pool: only a NIC that shows the address does.
 func (all Attachments) ListedIn(pool string, now time.Time) (changed Attachments) {
 	due := all.In(pool)
 	for _, a := range all {
@@ -100,7 +101,7 @@ func (all Attachments) ListedIn(pool string, now time.Time) (changed Attachments
 		case hasEnded(a, now), isReplaced:
 			continue
 		case isDueIn(a, pool), belongsTo(a, pool):
-			a.IsOwed, a.Retired = true, time.Time{}
+			a.Retired = time.Time{}
 		default:
 			a = retire(a, now)
 		}
@@ -125,6 +126,16 @@ func (all Attachments) RetiredWith(pool string, shown []capture.Attachment, now 
 		if j := slices.IndexFunc(all, a.IsSame); j >= 0 && !all[j].Retired.IsZero() {
 			changed[i].Retired = all[j].Retired
 		}
+	}
+	return changed
+}
+
+// Released returns the record of an address that has left its NIC and the files of its holder. Another host may still list it, so the
+// attachments do not retire yet. But they are no longer in use, and go to no other pool.
+func (all Attachments) Released() Attachments {
+	changed := slices.Clone(all)
+	for i := range changed {
+		changed[i].IsOwed = false
 	}
 	return changed
 }

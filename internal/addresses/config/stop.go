@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -14,9 +15,10 @@ import (
 // policy. It reports false if they stop nothing that is not stopped yet.
 func (c *Config) StoppedBy(r Reading) (stopped *Config, isChanged bool) {
 	var pools, observing []*document
-	isDisabled := false
+	isDisabled, isDamaged := false, false
 	for _, f := range r.files {
-		for _, d := range parseDocuments(f) {
+		for _, d := range parseEachDocument(f) {
+			isDamaged = isDamaged || (d.kind == "" && len(d.problems) > 0)
 			switch d.kind {
 			case kindPool:
 				pools = append(pools, d)
@@ -29,11 +31,17 @@ func (c *Config) StoppedBy(r Reading) (stopped *Config, isChanged bool) {
 			}
 		}
 	}
-	isNews := slices.ContainsFunc(c.Pools, func(p capture.Pool) bool {
-		return c.Policy.AllowsChanges(p.Name) && slices.ContainsFunc(observing, func(d *document) bool { return d.describes(&p) })
-	})
-	// A stop of all pools in the files also means the pools whose removal still waits.
-	stopsAll := isDisabled || (isNews && len(observing) == len(pools))
+	saysObserve := func(p *capture.Pool) bool {
+		isNamed := func(d *document) bool { return d.name == p.Name }
+		if slices.ContainsFunc(pools, isNamed) {
+			return slices.ContainsFunc(observing, isNamed)
+		}
+		// The pool may have a new name.
+		return slices.ContainsFunc(observing, func(d *document) bool { return d.sharesAddressWith(p) })
+	}
+	isNews := slices.ContainsFunc(c.Pools, func(p capture.Pool) bool { return c.Policy.AllowsChanges(p.Name) && saysObserve(&p) })
+	// A stop of all pools in the files also means the pools whose removal still waits. A damaged file may hide a pool that goes on.
+	stopsAll := isDisabled || (isNews && len(observing) == len(pools) && !isDamaged)
 
 	stopped = new(*c)
 	if c.Policy.Modes == nil {
@@ -43,7 +51,7 @@ func (c *Config) StoppedBy(r Reading) (stopped *Config, isChanged bool) {
 	stopped.Pools = slices.Clone(c.Pools)
 	for i := range stopped.Pools {
 		p := &stopped.Pools[i]
-		isStopped := stopsAll || slices.ContainsFunc(observing, func(d *document) bool { return d.describes(p) })
+		isStopped := stopsAll || saysObserve(p)
 		if isStopped && p.Mode != capture.Observe {
 			p.Mode, isChanged = capture.Observe, true
 		}
@@ -61,8 +69,20 @@ func (d *document) says(path, value string) bool {
 	return node != nil && strings.EqualFold(node.Value, value)
 }
 
-// describes reports whether the document of a pool has the name of a pool in force, or one of its addresses.
-func (d *document) describes(p *capture.Pool) bool {
+func (d *document) sharesAddressWith(p *capture.Pool) bool {
 	spec, isPool := d.spec.(*capture.Pool)
-	return d.name == p.Name || (isPool && slices.ContainsFunc(spec.Addresses, func(a capture.Address) bool { return p.HasAddress(a.Addr) }))
+	return isPool && slices.ContainsFunc(spec.Addresses, func(a capture.Address) bool { return p.HasAddress(a.Addr) })
+}
+
+// parseEachDocument goes on after a document that is not YAML, where parseDocuments stops.
+func parseEachDocument(f file) []*document {
+	docs := parseDocuments(f)
+	if len(docs[len(docs)-1].problems) == 0 {
+		return docs
+	}
+	docs = nil
+	for text := range bytes.SplitSeq(f.data, []byte("\n---")) {
+		docs = append(docs, parseDocuments(file{name: f.name, data: text, err: f.err})...)
+	}
+	return docs
 }

@@ -42,7 +42,7 @@ func (s Server) forget(r *http.Request) (any, error) {
 
 // NotReleasedError returns the answer to Forget while a NIC may still have a retired address. Its release would store the attachments again.
 func NotReleasedError(address netip.Addr, node string) error {
-	return badRequest("node %s has not released address %s yet, so its attachments are still in use: run this command again after the release, which tasuki-agent status shows there as the outbox", node, address)
+	return badRequest("node %s has not released address %s yet, so its attachments are still in use: run this command again after the release, which tasuki-agent status shows there as the outbox. If that host is gone, detach them from its NIC", node, address)
 }
 
 func (s *State) describeMissingAttachments(p *capture.Pool, m *capture.Member) (findings []Finding) {
