@@ -79,7 +79,7 @@ func TestRules(t *testing.T) {
 		{b: serves, with: func(s *scene, _ Key) { s.pools[0].Members[1].Priority, s.now = 1, s.now.Add(restAfterMove) }, rule: ByPriority, to: "a"},
 		{b: Report{Has: HasAll, Arrival: 1}, with: withOwnPool("shop", 0), rule: ByTogether, to: "b"},
 		{b: Report{Has: HasAll, Arrival: 1}, with: withOwnPool("shop", restAfterMove), rule: ByTogether, to: "a"},
-		{b: Report{Has: HasAll, Placed: true}, with: func(s *scene, k Key) {
+		{b: Report{Has: HasAll, Placed: true, Arrival: -1}, with: func(s *scene, k Key) {
 			withOwnPool("shop", 0)(s, k)
 			s.ofOther = map[string]Report{"b": {Has: HasNone, Leaving: true}}
 		}, rule: ByService, to: "a"},

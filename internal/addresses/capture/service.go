@@ -73,7 +73,7 @@ func moveWithService(e *election) *verdict {
 		case !other.hasOneHolder():
 			// A try for a missing address takes nothing from this holder.
 		case other.holder != e.holder:
-			if v.holder == other.holder && other.hasArrivedFrom(e.holder) && e.servesWholeService(string(other.holder)) {
+			if v.holder == other.holder && other.hasArrivedAfter(e.current) && e.servesWholeService(string(other.holder)) {
 				return &verdict{holder: other.holder}
 			}
 			if v.holder == e.holder {
@@ -97,9 +97,15 @@ func (e *election) hasOneHolder() bool {
 	return !slices.ContainsFunc(e.keys, func(k *keyState) bool { return e.lastHolder(k) != e.holder })
 }
 
-// hasArrivedFrom reports whether the holder has the whole pool, and a former holder reports that it cannot serve the pool. If a healthy pool
-// left before that evidence, the provider could refuse the failed one, and the service would be apart although its old host has recovered.
-func (e *election) hasArrivedFrom(former Holder) bool {
-	hasArrived := e.current != nil && e.current.Has == HasAll
-	return hasArrived && slices.ContainsFunc(e.ranked, func(m RankedMember) bool { return Holder(m.Node) == former && m.Has != HasUntold && !m.isFit() })
+// hasArrivedAfter reports whether the holder has got the whole pool after another member has got its own, and that member has just lost this
+// pool or cannot serve it. If a healthy pool left before that evidence, the provider could refuse the failed one, and the service would be apart
+// although its old host has recovered. The order keeps two pools from following each other.
+func (e *election) hasArrivedAfter(former *RankedMember) bool {
+	if e.current == nil || e.current.Has != HasAll || e.current.Arrival <= former.Arrival {
+		return false
+	}
+	return slices.ContainsFunc(e.ranked, func(m RankedMember) bool {
+		isUnfit := m.Has != HasUntold && !m.isFit()
+		return m.Node == former.Node && (m.Placed || isUnfit)
+	})
 }

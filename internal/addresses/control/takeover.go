@@ -48,6 +48,12 @@ func (g *group) server() string {
 	if holder != nil && holder.Has != capture.HasAll && former >= 0 {
 		return g.ranked[former].Node
 	}
+	// A member that takes a pool back at once may not have noticed yet that its NIC had lost it.
+	for _, m := range g.ranked {
+		if holder != nil && m.Bar != capture.BarDead && m.Has == capture.HasAll && m.Epoch > holder.Epoch {
+			return m.Node
+		}
+	}
 	return string(g.holders[0])
 }
 
