@@ -53,8 +53,8 @@ bench.many-addresses = ./test/vpc -bench ManyAddresses
 bench.throttling = ./test/vpc -bench Throttling
 # Gaps and needless moves, beside keepalived (needs root; 36 minutes).
 bench.failover = ./test/vpc -bench Failover -failover.rounds 9
-# For how long the two pools of a service are apart, beside a sync group of keepalived (needs root; three minutes).
-bench.service = ./test/vpc -v -bench ServiceApart -failover.rounds 5
+# For how long the two pools of a service are apart, beside a sync group of keepalived (needs root; two minutes).
+bench.service = ./test/vpc -v -bench ServiceApart -failover.rounds 3
 
 BENCH = $(SETTINGS) $(CHECK_SKIPS) $(GO) test -vet=off -run '^$$' -benchtime 1x -timeout 0
 BENCHMARKS = $(sort $(patsubst bench.%,%,$(filter bench.%,$(.VARIABLES))))
