@@ -39,7 +39,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint alerts, readme rest, simulations, race, e2e, cases, trial, quiet, journey, vpc, lan gateway, page, demos release]
+        stages: [lint alerts, readme rest, simulations, race, e2e, cases, trial, quiet, journey real, vpc, lan gateway, page, demos release]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:

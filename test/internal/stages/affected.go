@@ -51,7 +51,7 @@ func listPackages(root string) (packages, error) {
 		if !strings.HasPrefix(strings.TrimPrefix(dir, "internal/"), "test/") && dir != "internal/reference" {
 			found.code.texts, found.code.paths = nil, nil // the product links to pages, and reads none
 		}
-		if dir == "test/journey" { // it builds the commands with the README's "make"
+		if dir == "test/journey" || dir == "test/real" { // they build the commands with the README's "make"
 			found.tests.packages = slices.AppendSeq(found.tests.packages, maps.Values(commands))
 		}
 		all[dir] = found
