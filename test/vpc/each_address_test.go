@@ -95,11 +95,15 @@ func TestPartedPoolsComeTogether(t *testing.T) {
 	r.a.StartService()
 	r.says(r.a, "status", inner.String()+" +held +a +[3-9] ")
 	r.ec2.RemoveFaults()
-	r.says(r.a, "doctor", "poolSplit")
+	returned := time.Now()
 	r.eventually(func() (bool, string) {
 		on := r.Cloud.NICsWith(Address)
 		return len(on) == 1 && slices.Equal(on, r.Cloud.NICsWith(inner)), "the pools are still apart"
 	})
+	// The other pool follows without its rest of 30 seconds.
+	if apart := time.Since(returned); apart > 10*time.Second {
+		t.Errorf("the pools have stayed apart for another %s", apart)
+	}
 }
 
 // b serves, and a pool of another service is added. Its name is the first one.
